@@ -1,7 +1,7 @@
 /* addresses.c - see addresses.h.
  *
- * What a search finds is smaller than what a pipe takes at once, so it comes whole or not at all;
- * the end of the pipe without it tells that the searching process died.
+ * A lookup's result is smaller than PIPE_BUF, so it arrives whole or not at all. If the pipe closes
+ * without a result, the child has died.
  */
 #include "master/addresses.h"
 
@@ -21,7 +21,7 @@
 #include "runtime/connections/descriptors.h"
 
 #define SEARCH_S 30
-#define FRESH_NS 1000000000LL /* CONFIG SET may ask twice, if another changes something meanwhile */
+#define FRESH_NS 1000000000LL /* CONFIG SET asks again if another one comes between */
 
 _Static_assert(sizeof(struct addresses) <= PIPE_BUF, "a search's result is written at once");
 
@@ -41,7 +41,7 @@ addresses_is_missing(int error)
 /* ---- words ----------------------------------------------------------------------------------- */
 
 static bool
-add(struct addresses *to, const char *text, bool optional)
+add_address(struct addresses *to, const char *text, bool optional)
 {
     for (unsigned i = 0; i < to->count; i++)
         if (strcmp(to->at[i].text, text) == 0) {
@@ -58,9 +58,9 @@ add(struct addresses *to, const char *text, bool optional)
     return true;
 }
 
-/* Has the machine this address? Any port tells. */
+/* Does the machine have this address? A bind to any port shows it. */
 static bool
-is_here(const struct addrinfo *a)
+is_local_address(const struct addrinfo *a)
 {
     int fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     bool missing = (fd < 0 || bind(fd, a->ai_addr, a->ai_addrlen) != 0) &&
@@ -78,12 +78,12 @@ add_found(struct addresses *to, const struct addrinfo *found, bool optional)
     bool any = false;
     for (const struct addrinfo *a = found; a; a = a->ai_next) {
         bool alone = !any && !a->ai_next;
-        if (!alone && !is_here(a))
+        if (!alone && !is_local_address(a))
             continue;
         any = true;
         if (getnameinfo(a->ai_addr, a->ai_addrlen, text, sizeof text, NULL, 0, NI_NUMERICHOST) ==
                 0 &&
-            !add(to, text, optional))
+            !add_address(to, text, optional))
             return false;
     }
     return true;
@@ -96,7 +96,7 @@ add_word(struct addresses *to, const char *word, int flags)
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE | flags}, *found;
     word += optional;
     if (addresses_is_all(word))
-        return add(to, word, optional);
+        return add_address(to, word, optional);
     int rc = getaddrinfo(word, NULL, &hints, &found);
     if (rc != 0) {
         snprintf(to->error, sizeof to->error, "address '%.255s': %s", word,
@@ -126,18 +126,18 @@ addresses_find(struct addresses *to, const char *bind)
     return read_words(to, bind, 0);
 }
 
-/* ---- beside the master's work ---------------------------------------------------------------- */
+/* ---- lookups in a child process -------------------------------------------------------------- */
 
-/* The process's only search. */
+/* The master runs one lookup at a time. */
 static struct {
     char bind[PARAM_TEXT_MAX];
     int pipe; /* -1: none is under way */
     struct addresses found;
-    int64_t found_ns; /* 0: nothing is */
+    int64_t found_ns; /* 0: there is no result */
 } search = {.pipe = -1};
 
 static _Noreturn void
-run(const char *bind, int to, pid_t master)
+lookup_child_main(const char *bind, int to, pid_t master)
 {
     struct addresses found;
     prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -150,7 +150,7 @@ run(const char *bind, int to, pid_t master)
 }
 
 static void
-end(void)
+close_lookup(void)
 {
     if (search.pipe >= 0)
         close(search.pipe);
@@ -159,11 +159,11 @@ end(void)
 
 /* False: errno. */
 static bool
-begin(const char *bind)
+start_lookup(const char *bind)
 {
     int ends[2];
     pid_t master = getpid();
-    end();
+    close_lookup();
     search.found_ns = 0;
     snprintf(search.bind, sizeof search.bind, "%s", bind);
     if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0)
@@ -171,7 +171,7 @@ begin(const char *bind)
     pid_t pid = fork();
     int error = errno;
     if (pid == 0)
-        run(bind, ends[1], master);
+        lookup_child_main(bind, ends[1], master);
     search.pipe = ends[0];
     close(ends[1]);
     errno = error;
@@ -179,21 +179,21 @@ begin(const char *bind)
 }
 
 static void
-fail(struct addresses *to, const char *why)
+set_lookup_error(struct addresses *to, const char *why)
 {
     memset(to, 0, sizeof *to);
     snprintf(to->error, sizeof to->error, "'%.255s': %s", search.bind, why);
 }
 
-/* False: not yet. */
+/* False: the child has not answered yet. */
 static bool
-take(struct addresses *to)
+read_lookup_result(struct addresses *to)
 {
     ssize_t n = read(search.pipe, to, sizeof *to);
     if (n < 0 && (errno == EAGAIN || errno == EINTR))
         return false;
     if (n != (ssize_t)sizeof *to)
-        fail(to, "name servers do not answer");
+        set_lookup_error(to, "name servers do not answer");
     return true;
 }
 
@@ -207,11 +207,11 @@ addresses_look(struct addresses *to, const char *bind)
         *to = search.found;
         return true;
     }
-    if (!(same && search.pipe >= 0) && !begin(bind))
-        fail(to, strerror(errno));
-    else if (!take(to))
+    if (!(same && search.pipe >= 0) && !start_lookup(bind))
+        set_lookup_error(to, strerror(errno));
+    else if (!read_lookup_result(to))
         return false;
-    end();
+    close_lookup();
     search.found = *to;
     search.found_ns = to->error[0] ? 0 : clock_ns();
     return true;

@@ -1,12 +1,12 @@
-/* addresses.h - where `bind` has the server listen: its words become addresses in digits.
+/* addresses.h - resolves the words of `bind` to numeric addresses.
  *
  * A word is an address, a name, "*" (all of IPv4) or "::*" (all of IPv6); with a '-' in front the
  * machine need not have it. A name stands for all addresses that it has and the machine has too.
  *
- * A name server may take its time. The start waits for it; while clients are served, a process of
- * its own does.
+ * A name server may be slow. A start waits for it; while the server serves clients, a child process
+ * waits instead.
  *
- * Process: master. Locks: none. Fails: a name that is none, too many addresses: returned.
+ * Process: master. Locks: none. Fails: an unknown name, too many addresses: returned.
  */
 #ifndef KVSTASH_MASTER_ADDRESSES_H
 #define KVSTASH_MASTER_ADDRESSES_H
@@ -31,14 +31,14 @@ struct addresses {
 
 /* Is it "*" or "::*"? */
 bool addresses_is_all(const char *word);
-/* What '-' forgives: does this errno of a socket say that the machine has no such address or
- * protocol? */
+/* Does this errno of a socket mean that the machine has no such address or protocol? A '-' before
+ * the word forgives such an error. */
 bool addresses_is_missing(int error);
 
 /* Waits for name servers. False: to->error. */
 bool addresses_find(struct addresses *to, const char *bind);
-/* The same without waiting. False: not known yet, to be called again with the same words; there is
- * one search at a time, the last that was asked for. */
+/* The same without waiting. False: the result is not known yet; call again with the same words.
+ * Only one lookup runs at a time, for the words of the last call. */
 bool addresses_look(struct addresses *to, const char *bind);
 
 #endif

@@ -13,7 +13,7 @@
 #define LOOK_NS 200000
 
 static void
-ask_for(struct children *c, enum quiesce_step step)
+request_step(struct children *c, enum quiesce_step step)
 {
     c->step = step;
     c->step_ms = clock_ms();
@@ -33,8 +33,8 @@ worker_slot(const struct children *c, unsigned i)
     return slot <= heritage_workers(c->heritage) ? (int)slot - 1 : -1;
 }
 
-/* Not if it has completed the step, or has missed an earlier one. A later step is from before
- * barrier_cancel, which the worker has yet to notice. */
+/* The master does not wait for a worker that has completed the step, or has missed an earlier one.
+ * A later step is from before barrier_cancel, which the worker has yet to notice. */
 static bool
 is_awaited(const struct children *c, unsigned i)
 {
@@ -63,7 +63,7 @@ barrier_advance(struct children *c)
     while (!c->holds_start && step_is_over(c)) {
         if (c->step == QUIESCE_STOP)
             return true;
-        ask_for(c, c->step + 1);
+        request_step(c, c->step + 1);
     }
     return false;
 }
@@ -72,7 +72,7 @@ void
 barrier_cancel(struct children *c)
 {
     if (c->step != QUIESCE_NONE)
-        ask_for(c, QUIESCE_NONE);
+        request_step(c, QUIESCE_NONE);
 }
 
 void
@@ -81,16 +81,16 @@ barrier_finish(struct children *c)
     const struct timespec pause = {.tv_nsec = LOOK_NS};
     struct stat file;
     blkcnt_t saved = 0;
-    if (c->holds_start) /* some of the workers may never come */
-        ask_for(c, QUIESCE_PREPARE);
+    if (c->holds_start) /* some workers may never start */
+        request_step(c, QUIESCE_PREPARE);
     while (!barrier_advance(c))
         nanosleep(&pause, NULL);
-    ask_for(c, QUIESCE_SAVE);
+    request_step(c, QUIESCE_SAVE);
     while (!step_is_over(c)) {
         nanosleep(&pause, NULL);
         if (fstat(conn_table_file(), &file) == 0 && file.st_blocks > saved) {
             saved = file.st_blocks;
-            c->step_ms = clock_ms(); /* gigabytes take their time */
+            c->step_ms = clock_ms(); /* gigabytes take long to save */
         }
     }
 }
@@ -100,7 +100,7 @@ barrier_hold_start(struct children *c)
 {
     if (conn_table_blocked() < 2)
         return;
-    ask_for(c, QUIESCE_NO_READS);
+    request_step(c, QUIESCE_NO_READS);
     c->holds_start = true;
 }
 

@@ -1,7 +1,7 @@
 /* handover.c - see handover.h.
  *
- * All that the way back needs is made ready at the begin: in a signal's handler there is no memory to
- * be had, and nothing to be printed.
+ * handover_begin prepares all that a rollback needs, because a signal handler can neither allocate
+ * nor format text.
  */
 #include "master/handover.h"
 
@@ -35,53 +35,53 @@
 #define TEXT_MAX (LEFT_MAX * 7 + WHY_MAX + 256)
 #define PATIENCE_S 10 /* a start with a region takes milliseconds, but the machine may be busy */
 #define STACK_BYTES 65536
-#define NUMBERS (1 << 20) /* of descriptors: clients have none above (descriptors.c) */
+#define NUMBERS (1 << 20) /* clients' descriptors are below it (descriptors.c) */
 
-/* A descriptor on its way. */
-struct left {
+/* A descriptor that passes to the next program. */
+struct passed_fd {
     int fd;
-    bool taken; /* by the program that came */
+    bool taken; /* by the new program */
 };
 
 static struct {
     char **argv;
-    char home[PATH_MAX]; /* where relative names of the command line lead; "": not known */
+    char home[PATH_MAX]; /* the base of the command line's relative paths; "": not known */
     char program[2 * PATH_MAX];
     bool come;
-    struct left left[LEFT_MAX];
+    struct passed_fd left[LEFT_MAX];
     unsigned lefts;
     int settings, connections, map; /* files; -1: none */
-    int64_t since_ns;               /* from when on nobody was served */
+    int64_t since_ns;               /* when the server stopped serving */
     struct handover_work work;
     const char *refusal;
 } here = {.settings = -1, .connections = -1, .map = -1};
 
-/* The variable for the old program. */
-struct way_text {
+/* The environment variable for a rollback. */
+struct rollback_text {
     char text[TEXT_MAX];
     size_t length; /* without the reason */
 };
 
 static struct {
-    int program; /* the old one's file; -1: no way back */
+    int program; /* the old one's file; -1: no rollback is possible */
     pid_t master;
-    struct way_text first, with_places;
-    struct way_text *_Atomic way; /* one of them: a signal's handler reads it at any moment */
-    char **environment;           /* the variable comes last */
-    size_t variables;             /* before it */
+    struct rollback_text first, with_places;
+    struct rollback_text *_Atomic way; /* one of them: a signal handler may read it */
+    char **environment;                /* the variable comes last */
+    size_t variables;                  /* before it */
     void (*stop_children)(void);
-    volatile pid_t other; /* that is in no table of children; 0: none */
-    volatile int signal;  /* that asked for the server's end; 0: none did */
+    volatile pid_t other; /* a child outside the table of children; 0: none */
+    volatile int signal;  /* that asked for a shutdown; 0: none did */
     char too_late[64];    /* the reason that the alarm gives */
 } back = {.program = -1};
 
-/* ---- what is left ----------------------------------------------------------------------------- */
+/* ---- passed descriptors ---------------------------------------------------------------------- */
 
 void
 handover_leave(int fd)
 {
     if (fd >= 0 && here.lefts < LEFT_MAX)
-        here.left[here.lefts++] = (struct left){.fd = fd};
+        here.left[here.lefts++] = (struct passed_fd){.fd = fd};
 }
 
 void
@@ -117,7 +117,7 @@ handover_extra_s(void)
 
 /* Returns its length. */
 static size_t
-write_text(char text[TEXT_MAX], int program, const struct handover_work *work)
+write_variable(char text[TEXT_MAX], int program, const struct handover_work *work)
 {
     size_t n = (size_t)snprintf(text, TEXT_MAX,
         VARIABLE "=version=" KVSTASH_VERSION
@@ -140,23 +140,23 @@ is_client(int fd)
     return state == CONN_OPEN || (state != CONN_OWN && conn_table_is_client(fd));
 }
 
-/* Who was accepted last may not be in the table. */
+/* The clients that were accepted last may not be in the table yet. */
 static int
-clients_end(void)
+client_fds_end(void)
 {
     return here.connections < 0 ? 0 : conn_table_highest() + (int)SHM_SLOTS_MAX;
 }
 
 static void
-let_clients_through(int flags)
+set_client_fd_flags(int flags)
 {
-    for (int fd = STDERR_FILENO + 1; fd < clients_end(); fd++)
+    for (int fd = STDERR_FILENO + 1; fd < client_fds_end(); fd++)
         if (is_client(fd))
             fcntl(fd, F_SETFD, flags);
 }
 
 static void
-let_through(void)
+keep_fds_across_exec(void)
 {
     for (unsigned i = 0; i < here.lefts; i++)
         fcntl(here.left[i].fd, F_SETFD, 0);
@@ -165,13 +165,13 @@ let_through(void)
 }
 
 static void
-go_home(void)
+enter_start_dir(void)
 {
     int failed = here.home[0] ? chdir(here.home) : 0;
-    (void)failed; /* the next program says what it does not find */
+    (void)failed; /* the next program reports the files that it cannot find */
 }
 
-/* ---- the program that goes -------------------------------------------------------------------- */
+/* ---- the old program ------------------------------------------------------------------------- */
 
 void
 handover_rehearse(const char *program)
@@ -186,23 +186,23 @@ handover_rehearse(const char *program)
     argv[0] = (char *)program;
     argv[1] = (char[]){"--rehearse"};
     memcpy(argv + 2, here.argv + 1, n * sizeof *argv); /* with the NULL */
-    write_text(text, -1, &(struct handover_work){0});
+    write_variable(text, -1, &(struct handover_work){0});
     putenv(text);
-    let_through();
-    go_home();
+    keep_fds_across_exec();
+    enter_start_dir();
     execv(program, argv);
     int error = errno;
     free(argv);
     errno = error;
 }
 
-/* This program, which may have no name any more. */
+/* Executes a program by its descriptor, because its file may have been deleted. */
 static void
-start_anew(int self, char **environment)
+exec_by_fd(int self, char **environment)
 {
     char path[32];
     syscall(SYS_execveat, self, "", here.argv, environment, AT_EMPTY_PATH);
-    snprintf(path, sizeof path, "/proc/self/fd/%d", self); /* where a filter knows only execve */
+    snprintf(path, sizeof path, "/proc/self/fd/%d", self); /* if a filter allows only execve */
     execve(path, here.argv, environment);
 }
 
@@ -211,30 +211,30 @@ handover_go(const char *program, int64_t since_ns, const struct handover_work *w
 {
     static char text[TEXT_MAX];
     int self = open("/proc/self/exe", O_PATH); /* it may be executable and not readable */
-    here.argv[0] = (char *)program;            /* also the old program's, if that comes back */
+    here.argv[0] = (char *)program;            /* also for the old program, after a rollback */
     here.since_ns = since_ns;
     here.connections = conn_table_file();
-    write_text(text, self, work);
+    write_variable(text, self, work);
     putenv(text);
-    let_through();
+    keep_fds_across_exec();
     if (work->map > 0)
         fcntl(work->map, F_SETFD, 0);
-    let_clients_through(0);
-    go_home();
+    set_client_fd_flags(0);
+    enter_start_dir();
     alarm(PATIENCE_S + handover_extra_s()); /* until the new program sets its own */
     execv(program, here.argv);
     int error = errno;
     alarm(0);
     fcntl(self, F_SETFD, FD_CLOEXEC);
-    size_t n = write_text(text, -1, work);
+    size_t n = write_variable(text, -1, work);
     snprintf(text + n, TEXT_MAX - n, " why=cannot execute %.512s: %s", program, strerror(error));
-    start_anew(self, environ);
+    exec_by_fd(self, environ);
 }
 
-/* ---- the way back ----------------------------------------------------------------------------- */
+/* ---- rollback -------------------------------------------------------------------------------- */
 
 static void
-end_children(void)
+kill_children(void)
 {
     if (back.other > 0) {
         kill(back.other, SIGKILL);
@@ -244,9 +244,9 @@ end_children(void)
         back.stop_children();
 }
 
-/* Also in a signal's handler. */
+/* Safe in a signal handler. */
 static void
-return_now(const char *why)
+roll_back(const char *why)
 {
     size_t n = strnlen(why, WHY_MAX);
     int program = back.program;
@@ -254,8 +254,8 @@ return_now(const char *why)
     if (program < 0 || getpid() != back.master)
         return;
     alarm(0);
-    end_children();
-    struct way_text *way = atomic_load(&back.way);
+    kill_children();
+    struct rollback_text *way = atomic_load(&back.way);
     char *reason = way->text + way->length;
     memcpy(reason, why, n);
     reason[n] = '\0';
@@ -263,12 +263,12 @@ return_now(const char *why)
     for (char *p = reason; *p; p++)
         if (*p == '\n')
             *p = ' ';
-    let_through();
-    let_clients_through(0);
-    go_home();
+    keep_fds_across_exec();
+    set_client_fd_flags(0);
+    enter_start_dir();
     if (back.signal)
         kill(back.master, back.signal); /* it is blocked, and waits for the old program */
-    start_anew(program, back.environment);
+    exec_by_fd(program, back.environment);
 }
 
 void
@@ -280,7 +280,7 @@ handover_end_asked(int signal)
 void
 handover_back(const char *why)
 {
-    return_now(why);
+    roll_back(why);
 }
 
 /* A child that was just forked has this handler, too, and dies of the signal. */
@@ -289,12 +289,12 @@ on_signal(int number)
 {
     if (number != SIGALRM)
         test_record_signal(number, NULL);
-    return_now(number == SIGALRM ? back.too_late
-            : number == SIGSEGV  ? "it crashed (SIGSEGV)"
-            : number == SIGABRT  ? "it crashed (SIGABRT)"
-            : number == SIGBUS   ? "it crashed (SIGBUS)"
-            : number == SIGSYS   ? "a filter refuses a system call that it needs (SIGSYS)"
-                                 : "it crashed");
+    roll_back(number == SIGALRM ? back.too_late
+            : number == SIGSEGV ? "it crashed (SIGSEGV)"
+            : number == SIGABRT ? "it crashed (SIGABRT)"
+            : number == SIGBUS  ? "it crashed (SIGBUS)"
+            : number == SIGSYS  ? "a filter refuses a system call that it needs (SIGSYS)"
+                                : "it crashed");
     signal(number, SIG_DFL);
     raise(number);
 }
@@ -320,7 +320,7 @@ watch_signals(void)
 }
 
 static void
-close_way_back(void)
+disable_rollback(void)
 {
     if (back.program < 0)
         return;
@@ -332,9 +332,9 @@ close_way_back(void)
 }
 
 static void
-write_way(struct way_text *way, const struct handover_work *work)
+write_rollback_text(struct rollback_text *way, const struct handover_work *work)
 {
-    way->length = write_text(way->text, -1, work);
+    way->length = write_variable(way->text, -1, work);
     way->length += (size_t)snprintf(way->text + way->length, 8, " why=");
     atomic_store(&back.way, way);
 }
@@ -346,11 +346,11 @@ handover_has_places(unsigned places)
     if (back.program < 0 || places <= work.places)
         return;
     work.places = places;
-    write_way(&back.with_places, &work);
+    write_rollback_text(&back.with_places, &work);
 }
 
 static void
-prepare_return(int program)
+prepare_rollback(int program)
 {
     size_t n = 0;
     while (environ[n])
@@ -360,15 +360,15 @@ prepare_return(int program)
         return;
     memcpy(back.environment, environ, n * sizeof *environ);
     back.variables = n;
-    write_way(&back.first, &here.work);
+    write_rollback_text(&back.first, &here.work);
     back.master = getpid();
     back.program = program;
     watch_signals();
 }
 
-/* ---- the program that comes ------------------------------------------------------------------- */
+/* ---- the new program ------------------------------------------------------------------------- */
 
-/* Is this program's file the one that has the name? */
+/* Does this path lead to the running program's file? */
 static bool
 is_self(const char *name)
 {
@@ -384,8 +384,8 @@ invoked_path(void)
     return name && slash && strcmp(slash + 1, name) == 0 ? executed : name;
 }
 
-/* The kernel knows only the file, which may have been moved away for a new one, or lie behind a link.
- * A program that came by a handover was told the name. */
+/* The kernel knows only the file, which may have been moved away for a new one, or lie behind a
+ * link. A program that came by a handover got the name in argv[0]. */
 static void
 find_program(void)
 {
@@ -411,7 +411,7 @@ handover_program(void)
 }
 
 static void
-read_left(const char *numbers)
+read_passed_fds(const char *numbers)
 {
     char *end;
     for (const char *p = numbers; *p >= '0' && *p <= '9'; p = end + (*end == ',')) {
@@ -471,10 +471,10 @@ handover_begin(char **argv)
         else if (strncmp(word, "workers=", 8) == 0)
             here.work.workers = number > 0 && number < (long)SHM_SLOTS_MAX ? (unsigned)number : 0;
         else if (strncmp(word, "keep=", 5) == 0)
-            read_left(word + 5);
+            read_passed_fds(word + 5);
     }
     if (program > STDERR_FILENO && fcntl(program, F_SETFD, FD_CLOEXEC) == 0)
-        prepare_return(program);
+        prepare_rollback(program);
 }
 
 bool
@@ -509,13 +509,14 @@ handover_connections(void)
     return here.connections;
 }
 
-/* Numbers that the old workers had for themselves are somebody else's now. */
+/* Frees the records of descriptors that the old workers used for themselves, because these numbers
+ * now mean other files. */
 void
 handover_take_connections(bool attached)
 {
     if (here.connections < 0)
         return;
-    int end = attached ? clients_end() : NUMBERS;
+    int end = attached ? client_fds_end() : NUMBERS;
     for (int fd = STDERR_FILENO + 1; fd < end; fd++) {
         struct conn_sh *c = conn_table_at(fd);
         bool client = is_client(fd);
@@ -536,7 +537,7 @@ handover_settings(void)
     return here.settings;
 }
 
-/* A unix socket whose name is gone, or another's, can be reached by nobody. */
+/* Nobody can reach a unix socket whose name was deleted or now names another kind of file. */
 static bool
 has_its_name(const struct sockaddr *address)
 {
@@ -633,7 +634,7 @@ handover_end(void)
     if (ended || !here.come)
         return 0;
     ended = true;
-    close_way_back();
+    disable_rollback();
     for (unsigned i = 0; i < here.lefts; i++) {
         if (here.left[i].taken)
             continue;

@@ -1,28 +1,29 @@
-/* handover.h - another program goes on in the server's first process, and the way back.
+/* handover.h - replaces the master's program by execve, and rolls back to the old one if the new
+ * one fails.
  *
- * execve keeps a process: its id, its parent, its descriptors, and the locks that hang on them. What
- * the next program needs of them listen, or hold the lock of a file. The kernel tells what each one
- * is, so the environment names only numbers:
+ * execve keeps the process ID, the parent, the descriptors and their file locks. The next program
+ * needs the descriptors that listen or hold a file lock. It can ask the kernel what each one is, so
+ * the environment names only numbers:
  *
  *     KVSTASH_HANDOVER="back=5 since=917263 save=1 rewrite=0 places=4 workers=2 settings=8 connections=4
  *                       keep=6,7,9"
  *
- * Every version reads this, and passes over words that it does not know. A start that comes so asks
- * for what it needs, and makes what is not there.
+ * Every version reads this, and skips words that it does not know. The new program's start asks for
+ * the descriptors that it needs, and creates the missing ones.
  *
  *     the old program           the new one                                  the old one again
  *     handover_go   -execve->   handover_begin, a start, handover_end
  *                                           or handover_back     -execve->   handover_begin, a start
  *
- * Clients stay connected: their sockets go through execve as they are, under their numbers, and the
- * table of connections tells the new workers how far each had come, as after a worker's death.
+ * Clients stay connected: their sockets keep their numbers through execve, and the connection table
+ * shows the new workers how far each client had come, as after a worker's death.
  *
- * Until handover_end the new program can give the process back. A refusal to start does, a fatal
- * signal, an alarm, and the death of a child that never served. The old program finds the region as
- * after a crash of everything, so nothing that was answered meanwhile is lost.
+ * Until handover_end the new program can roll back. It does so if it refuses to start, at a fatal
+ * signal or an alarm, and if a child dies that never served. The old program finds the region as
+ * after a crash of all processes, so no write that was acknowledged meanwhile is lost.
  *
- * Process: master. Locks: none. Crash: the way back works in a signal's handler. Fails: where the old
- * program cannot be executed either, the server ends, and its region stays.
+ * Process: master. Locks: none. Crash: the rollback works in a signal handler. Fails: if the old
+ * program cannot be executed either, the server stops, and its region stays.
  */
 #ifndef KVSTASH_MASTER_HANDOVER_H
 #define KVSTASH_MASTER_HANDOVER_H
@@ -32,53 +33,55 @@
 #include <sys/socket.h>
 #include <sys/types.h>
 
-/* What was under way in the old program, and goes on in the next one: its persister's work, which
- * begins anew, CLIENT PAUSE, and the map of a cluster. */
+/* The work that the next program continues: the persister's jobs, which start again, CLIENT PAUSE,
+ * and the cluster map. */
 struct handover_work {
     bool save, rewrite, pause_all;
-    bool save_failed, saves_refuse; /* rdb_last_bgsave_status is err; that also brings MISCONF */
+    bool save_failed, saves_refuse; /* rdb_last_bgsave_status is err; that also causes MISCONF */
     int64_t pause_until_ms;         /* wall clock; 0: none */
-    int map; /* a file (cluster/cluster.h); 0: there is none. An old program that comes back has none: there may be a newer one since */
-    unsigned places;  /* that workers had, each perhaps with clients; 0: not known */
-    unsigned workers; /* so many served: the old program has as many again if it comes back */
+    int map; /* a file (cluster/cluster.h); 0: there is none. After a rollback the old program
+              * gets none, because a newer map may exist */
+    unsigned places;  /* the workers' slots, each perhaps with clients; 0: not known */
+    unsigned workers; /* the number that served; a rollback starts as many again */
 };
 
-/* ---- the program that goes -------------------------------------------------------------------- */
+/* ---- the old program ------------------------------------------------------------------------- */
 
-/* The next program gets this descriptor; below 0: there is none. */
+/* Passes this descriptor to the next program. It ignores a negative one. */
 void handover_leave(int fd);
-/* What CONFIG SET has changed (carried.h). */
+/* Passes the file with the values that CONFIG SET has changed (carried.h). */
 void handover_leave_settings(int fd);
-/* Seconds to add to each time limit of an upgrade: one for each GB in the files that are handed over.
- * A process needs time to exit in proportion to the pages that it has mapped, and holds its file locks
- * until then. For both programs, also in a signal's handler. */
+/* Seconds to add to each time limit of an upgrade: one for each GB in the files that are handed
+ * over. A process needs time to exit in proportion to the pages that it has mapped, and holds its
+ * file locks until then. Both programs call it, also in a signal handler. */
 unsigned handover_extra_s(void);
-/* Forgets all that was named. */
+/* Forgets all descriptors that were to be passed. */
 void handover_clear(void);
-/* In a child: becomes the program, to say whether it could take over. Returns if it cannot be
- * executed, with errno. */
+/* In a child: executes the program, which reports whether it could take over. Returns, with errno,
+ * only if execve fails. */
 void handover_rehearse(const char *program);
-/* The same for good, when all children have ended. since_ns: from when on nobody was served. Returns
- * if neither that program can be executed nor this one again. */
+/* Executes the program in the master, once all children have exited. since_ns: when the server
+ * stopped serving clients. Returns only if it can execute neither that program nor this one. */
 void handover_go(const char *program, int64_t since_ns, const struct handover_work *work);
 
-/* ---- the program that comes ------------------------------------------------------------------- */
+/* ---- the new program ------------------------------------------------------------------------- */
 
-/* The first thing in main, when argv's words have their last place (title.h). */
+/* main calls this first, once argv's words are at their final addresses (title.h). */
 void handover_begin(char **argv);
-/* Where this program's successor will lie: the name by which this one was started, so a link there is
- * followed anew. In private memory, because the master executes it. "": not known. */
+/* The path of the next program: the name by which this one was started, so an upgrade follows a
+ * symbolic link again. It is in private memory, because the master executes it. "": not known. */
 const char *handover_program(void);
-/* Has another program left something, or this one before a failed handover? For life. */
+/* Did this program start by a handover or a rollback? The answer never changes. */
 bool handover_has_come(void);
-/* Why the program that was to take this one's place did not; NULL: that is not how it came. */
+/* After a rollback, why the new program did not take over; otherwise NULL. */
 const char *handover_refusal(void);
 struct handover_work handover_work(void);
 /* -1: there are none. */
 int handover_settings(void);
 /* The file with the old program's table of connections (conn_table.h); -1: there is none. */
 int handover_connections(void);
-/* The table is this program's (attached), or it is not: then the clients' sockets are closed. Before there are children. */
+/* attached: this program uses the old connection table; otherwise this closes the clients' sockets.
+ * Call it before there are children. */
 void handover_take_connections(bool attached);
 
 /* The map's file, which is the caller's now; -1: there is none. */
@@ -88,30 +91,33 @@ int handover_map(void);
 int handover_listener(const struct sockaddr *address, socklen_t n);
 /* The region, if it has no name by which it could be found; -1: it has one. */
 int handover_region(void);
-/* Was the lock of this open file left, too? Then fd has it from now on. */
+/* Did the old program pass the lock of this open file? Then fd holds it from now on. */
 bool handover_lock(int fd);
 
-/* Is there a way back? */
+/* Is a rollback still possible? */
 bool handover_may_return(void);
-/* This program has so many places for workers. Those that the old one had not may get clients, too: if it comes back, it has as many.
- * Before there are children. */
+/* Notes this program's number of worker slots. Slots that the old program lacked may get clients
+ * too, so a rollback keeps that number. Call it before there are children. */
 void handover_has_places(unsigned places);
-/* Kills all children and waits for them, before the process is given back. In a signal's handler. */
+/* Sets the function that kills all children and waits for them before a rollback. It runs in a
+ * signal handler. */
 void handover_before(void (*stop_children)(void));
-/* The same for one that is in no table; 0: it has ended. */
+/* Names a child outside the table of children that a rollback must kill too; 0: it has exited. */
 void handover_watch(pid_t pid);
-/* Delays the alarm from before a fork until the child is listed: else the way back would leave it
+/* Delays the alarm from before a fork until the child is listed: else a rollback would leave it
  * running. Keeps errno. */
 void handover_hold_alarm(bool holds);
-/* In a child: it has no use for the old program's file. */
+/* In a child: closes the old program's file, which only the master needs. */
 void handover_forget(void);
 
-/* The server was asked to end by this signal: the old program gets it anew, if that goes on. */
+/* Notes that this signal has asked the server to shut down. A rollback sends it again, to the old
+ * program. */
 void handover_end_asked(int signal);
-/* Gives the process back. Returns if there is no way back. */
+/* Rolls back to the old program. Returns if a rollback is not possible. */
 void handover_back(const char *why);
-/* The server serves: closes what nobody has asked for, and the way back. Returns for how many ns
- * nobody was served; 0: no new program took over now. */
+/* Call it once the server serves. Closes the passed descriptors that nobody has asked for, and
+ * makes a rollback impossible. Returns for how many ns no client was served; 0: no new program took
+ * over now. */
 int64_t handover_end(void);
 
 #endif

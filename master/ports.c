@@ -1,8 +1,8 @@
 /* ports.c - see ports.h.
  *
- * A listener that goes is shut down, not only closed: workers have it too, and find at their next look
- * that it is none any more. Where processes do not share their descriptors (connections/descriptors.h), the
- * workers' copies keep the port until the server ends.
+ * The master shuts an old listener down before it closes it: workers have it too, and their next
+ * accept shows them that it no longer listens. Where processes do not share their descriptors
+ * (connections/descriptors.h), the workers' copies keep the port until the server stops.
  */
 #include "master/ports.h"
 
@@ -29,24 +29,24 @@ enum kind { CLEAR, TLS, KINDS };
 static const enum param_id numbers[KINDS] = {PARAM_PORT, PARAM_TLS_PORT};
 
 /* Where clients of one kind connect. */
-struct place {
+struct listener_set {
     unsigned port; /* 0: nowhere */
     char bind[PARAM_TEXT_MAX];
     int fd[HERITAGE_ADDRESSES_MAX]; /* the master's own */
     unsigned fds;
 };
 
-/* The process's only one. next: bound, and not yet in force. */
+/* The master's listeners. next: bound, but not yet in force. */
 static struct {
-    struct place live[KINDS], next[KINDS];
-    struct addresses found; /* what the wish's bind means */
-    /* no worker had room for more, or there was no descriptor: not polled until the next look */
+    struct listener_set live[KINDS], next[KINDS];
+    struct addresses found; /* the addresses of the proposed `bind` */
+    /* no worker had room, or no descriptor was free: do not poll until the next ports_serve */
     bool full;
     unsigned extra; /* see ports_begin */
 } ports;
 
 static void
-say(struct place *p, const struct config_sh *c, enum kind kind)
+read_listener_set(struct listener_set *p, const struct config_sh *c, enum kind kind)
 {
     p->port = (unsigned)config_value(c, numbers[kind]);
     snprintf(p->bind, sizeof p->bind, "%s", c->text[params[PARAM_BIND].text]);
@@ -54,7 +54,7 @@ say(struct place *p, const struct config_sh *c, enum kind kind)
 }
 
 static bool
-is_same(const struct place *a, const struct place *b)
+is_same_address(const struct listener_set *a, const struct listener_set *b)
 {
     return a->port == b->port && (a->port == 0 || strcmp(a->bind, b->bind) == 0);
 }
@@ -64,13 +64,13 @@ ports_begin(const struct config_sh *c, unsigned extra)
 {
     ports.extra = extra;
     for (enum kind kind = CLEAR; kind < KINDS; kind++)
-        say(&ports.live[kind], c, kind);
+        read_listener_set(&ports.live[kind], c, kind);
 }
 
 /* ---- binding --------------------------------------------------------------------------------- */
 
 static void
-close_own(struct place *p)
+close_listeners(struct listener_set *p)
 {
     while (p->fds > 0) {
         shutdown(p->fd[--p->fds], SHUT_RD); /* children have it as well */
@@ -78,9 +78,10 @@ close_own(struct place *p)
     }
 }
 
-/* The bytes of an address, and how many; in both families none but zeros are all of the machine. */
+/* Returns the bytes of an address, and their number. In both families, all zeros are the
+ * wildcard. */
 static const void *
-bytes_of(const struct sockaddr_storage *a, size_t *n)
+address_bytes(const struct sockaddr_storage *a, size_t *n)
 {
     bool six = a->ss_family == AF_INET6;
     *n = six ? sizeof(struct in6_addr) : sizeof(struct in_addr);
@@ -88,9 +89,9 @@ bytes_of(const struct sockaddr_storage *a, size_t *n)
                : (const void *)&((const struct sockaddr_in *)(const void *)a)->sin_addr;
 }
 
-/* Is it the listener's address, or does one of them stand for all of the machine? */
+/* Is it the listener's address, or is one of the two the wildcard? */
 static bool
-meets(int listener, const struct sockaddr_storage *a)
+overlaps_listener(int listener, const struct sockaddr_storage *a)
 {
     struct sockaddr_storage b = {0};
     socklen_t len = sizeof b;
@@ -98,25 +99,25 @@ meets(int listener, const struct sockaddr_storage *a)
     if (listener < 0 || getsockname(listener, (struct sockaddr *)&b, &len) != 0 ||
         a->ss_family != b.ss_family)
         return false;
-    const void *x = bytes_of(a, &n), *y = bytes_of(&b, &n);
+    const void *x = address_bytes(a, &n), *y = address_bytes(&b, &n);
     return memcmp(x, y, n) == 0 || memcmp(x, &in6addr_any, n) == 0 ||
         memcmp(y, &in6addr_any, n) == 0;
 }
 
 /* Where the workers' listeners of one kind begin, and end, in a slot's row. */
 static unsigned
-first_of(const struct heritage *h, enum kind kind)
+first_listener(const struct heritage *h, enum kind kind)
 {
     return kind == CLEAR ? 0 : h->clear;
 }
 static unsigned
-end_of(const struct heritage *h, enum kind kind)
+end_of_listeners(const struct heritage *h, enum kind kind)
 {
     return kind == CLEAR ? h->clear : h->addresses;
 }
 
 static bool
-is_own(const struct heritage *h, enum kind kind, int fd)
+overlaps_own_listener(const struct heritage *h, enum kind kind, int fd)
 {
     struct sockaddr_storage a = {0};
     socklen_t len = sizeof a;
@@ -124,14 +125,14 @@ is_own(const struct heritage *h, enum kind kind, int fd)
     if (getsockname(fd, (struct sockaddr *)&a, &len) != 0)
         return false;
     for (unsigned i = 0; i < ports.live[kind].fds && !own; i++)
-        own = meets(ports.live[kind].fd[i], &a);
-    for (unsigned i = first_of(h, kind); i < end_of(h, kind) && !own; i++)
-        own = meets(h->listener[i], &a);
+        own = overlaps_listener(ports.live[kind].fd[i], &a);
+    for (unsigned i = first_listener(h, kind); i < end_of_listeners(h, kind) && !own; i++)
+        own = overlaps_listener(h->listener[i], &a);
     return own;
 }
 
-/* A port may be shared with this server's own listeners that are to go. Another server's would be shared
- * as well, and clients see now the one's data, now the other's. */
+/* The new socket may share a port only with this server's own listeners, which it will replace. If
+ * it shared another server's port, clients would see the data of either server by chance. */
 static int
 bind_one(const struct heritage *h, enum kind kind, const char *address, unsigned port)
 {
@@ -140,7 +141,7 @@ bind_one(const struct heritage *h, enum kind kind, const char *address, unsigned
     if (fd >= 0 || errno != EADDRINUSE || !is_open)
         return fd;
     fd = listen_bind(address, port, true);
-    if (fd < 0 || is_own(h, kind, fd))
+    if (fd < 0 || overlaps_own_listener(h, kind, fd))
         return fd;
     close(fd);
     errno = EADDRINUSE;
@@ -148,7 +149,7 @@ bind_one(const struct heritage *h, enum kind kind, const char *address, unsigned
 }
 
 static void
-bind_extra(const struct heritage *h, struct place *p)
+bind_extra(const struct heritage *h, struct listener_set *p)
 {
     for (unsigned i = 0; i < ports.found.count && p->fds < HERITAGE_ADDRESSES_MAX; i++) {
         const char *address = ports.found.at[i].text;
@@ -161,7 +162,7 @@ bind_extra(const struct heritage *h, struct place *p)
 }
 
 static bool
-bind_all(const struct heritage *h, enum kind kind, struct place *p)
+bind_all(const struct heritage *h, enum kind kind, struct listener_set *p)
 {
     for (unsigned i = 0; p->port && i < ports.found.count; i++) {
         const struct address *a = &ports.found.at[i];
@@ -170,7 +171,7 @@ bind_all(const struct heritage *h, enum kind kind, struct place *p)
             p->fd[p->fds++] = fd;
         } else if (!a->optional || !addresses_is_missing(errno)) {
             log_warning("cannot listen on %s port %u: %s", a->text, p->port, strerror(errno));
-            close_own(p);
+            close_listeners(p);
             return false;
         }
     }
@@ -182,19 +183,19 @@ bind_all(const struct heritage *h, enum kind kind, struct place *p)
 bool
 ports_find(const struct config_sh *wish)
 {
-    struct place next;
+    struct listener_set next;
     bool changes = false;
     ports.found = (struct addresses){0};
     for (enum kind kind = CLEAR; kind < KINDS; kind++) {
-        say(&next, wish, kind);
-        changes |= next.port != 0 && !is_same(&ports.live[kind], &next);
+        read_listener_set(&next, wish, kind);
+        changes |= next.port != 0 && !is_same_address(&ports.live[kind], &next);
     }
     return !changes || addresses_look(&ports.found, next.bind);
 }
 
-/* Nobody could connect, and so nobody undo it. */
+/* Would the server listen nowhere? Then nobody could connect to undo the change. */
 static bool
-is_deaf(const struct config_sh *wish)
+listens_nowhere(const struct config_sh *wish)
 {
     return ports.found.count > 0 && ports.next[CLEAR].fds + ports.next[TLS].fds == 0 &&
         !wish->text[params[PARAM_UNIXSOCKET].text][0];
@@ -213,30 +214,31 @@ refuse_bind(int *id, const char *why)
 const char *
 ports_prepare(const struct heritage *h, const struct config_sh *wish, int *id)
 {
-    struct place *next = ports.next;
+    struct listener_set *next = ports.next;
     if (ports.found.error[0])
         return refuse_bind(id, ports.found.error);
     for (enum kind kind = CLEAR; kind < KINDS; kind++) {
-        struct place *live = &ports.live[kind];
-        close_own(&next[kind]); /* of a question whose asker died */
-        say(&next[kind], wish, kind);
+        struct listener_set *live = &ports.live[kind];
+        close_listeners(&next[kind]); /* left by a request whose worker died */
+        read_listener_set(&next[kind], wish, kind);
         bool twice = kind == TLS && next[TLS].port && next[TLS].port == next[CLEAR].port;
-        if (!twice && (is_same(live, &next[kind]) || bind_all(h, kind, &next[kind])))
+        if (!twice && (is_same_address(live, &next[kind]) || bind_all(h, kind, &next[kind])))
             continue;
         if (twice)
             log_warning("port and tls-port cannot both be %u", next[TLS].port);
-        close_own(&next[CLEAR]);
+        close_listeners(&next[CLEAR]);
         bool moves = next[kind].port != live->port;
         *id = (int)(moves ? numbers[kind] : PARAM_BIND);
         return moves ? "Unable to listen on this port. Check server logs."
                      : "Failed to bind to specified addresses.";
     }
-    return is_deaf(wish) ? refuse_bind(id, "this machine has none of these addresses") : NULL;
+    return listens_nowhere(wish) ? refuse_bind(id, "this machine has none of these addresses")
+                                 : NULL;
 }
 
 /* ---- handing on ------------------------------------------------------------------------------ */
 
-/* The worker with the fewest clients. False: all have enough to take already. */
+/* Finds the worker with the fewest clients. False: each has WAITING_MAX connections to take. */
 static bool
 find_worker(const struct heritage *h, const struct control_sh *control, unsigned *slot)
 {
@@ -244,7 +246,7 @@ find_worker(const struct heritage *h, const struct control_sh *control, unsigned
     for (unsigned i = 0; i < resize_workers(h, control); i++) {
         unsigned waiting = handed_waiting(h, i);
         uint64_t clients = atomic_load(&control->slot[i].clients) + waiting;
-        /* a place stays vacant while the region has no memory for its first worker */
+        /* a slot stays vacant while the region has no memory for its first worker */
         if (waiting >= WAITING_MAX || clients >= fewest ||
             atomic_load(&h->region->slots[i].state) == SHM_PROC_VACANT)
             continue;
@@ -295,10 +297,10 @@ ports_serve(const struct heritage *h, const struct control_sh *control)
             ports_hand_on(h, control, ports.live[kind].fd[i], kind == TLS);
 }
 
-/* ---- taking their place ---------------------------------------------------------------------- */
+/* ---- replacing listeners --------------------------------------------------------------------- */
 
-/* Another program may have the port now. Workers look at the number still: it stays taken, by a socket
- * without a port. */
+/* Frees the port for other programs. Workers still use the descriptor's number, so an unbound
+ * socket keeps that number taken. */
 static void
 give_port_back(int fd)
 {
@@ -310,32 +312,33 @@ give_port_back(int fd)
     }
 }
 
-/* The workers' listeners of one kind, from the start. */
+/* Closes the workers' listeners of one kind, which the start has opened. */
 static void
-close_workers(const struct heritage *h, const struct control_sh *control, enum kind kind)
+close_worker_listeners(const struct heritage *h, const struct control_sh *control, enum kind kind)
 {
     for (unsigned slot = 0; slot < heritage_workers(h); slot++)
-        for (unsigned a = first_of(h, kind); a < end_of(h, kind); a++) {
+        for (unsigned a = first_listener(h, kind); a < end_of_listeners(h, kind); a++) {
             int *fd = &h->listener[slot * h->addresses + a];
             if (*fd < 0)
                 continue;
             ports_hand_on(h, control, *fd, kind == TLS);
             give_port_back(*fd);
-            *fd = -1; /* for those who are forked from now on */
+            *fd = -1; /* for children that are forked later */
         }
 }
 
 static void
-replace(const struct heritage *h, const struct control_sh *control, enum kind kind, int backlog)
+replace_listeners(
+    const struct heritage *h, const struct control_sh *control, enum kind kind, int backlog)
 {
-    struct place *live = &ports.live[kind], *next = &ports.next[kind];
+    struct listener_set *live = &ports.live[kind], *next = &ports.next[kind];
     for (unsigned i = 0; i < next->fds; i++)
         if (listen(next->fd[i], backlog) != 0)
             log_warning("cannot listen on port %u: %s", next->port, strerror(errno));
     for (unsigned i = 0; i < live->fds; i++)
         ports_hand_on(h, control, live->fd[i], kind == TLS);
-    close_own(live);
-    close_workers(h, control, kind);
+    close_listeners(live);
+    close_worker_listeners(h, control, kind);
     if (kind == CLEAR && next->port != live->port)
         ports.extra = 0;
     *live = *next;
@@ -347,10 +350,10 @@ ports_take(const struct heritage *h, struct control_sh *control, const struct co
 {
     int backlog = (int)config_value(live, PARAM_TCP_BACKLOG);
     for (enum kind kind = CLEAR; kind < KINDS; kind++) {
-        struct place now;
-        say(&now, live, kind);
-        if (!is_same(&now, &ports.live[kind]) && is_same(&now, &ports.next[kind]))
-            replace(h, control, kind, backlog);
+        struct listener_set now;
+        read_listener_set(&now, live, kind);
+        if (!is_same_address(&now, &ports.live[kind]) && is_same_address(&now, &ports.next[kind]))
+            replace_listeners(h, control, kind, backlog);
     }
     control->port = ports.live[ports.live[CLEAR].port ? CLEAR : TLS].port;
 }

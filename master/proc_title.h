@@ -1,16 +1,16 @@
-/* proc_title.h - what ps shows of the master: set-proc-title and proc-title-template.
+/* proc_title.h - sets the master's title in ps, by set-proc-title and proc-title-template.
  *
- * Process: master. Locks: none; a template that is just being changed may be seen half, until the
- * next change. Fails: never.
+ * Process: master. Locks: none; if a worker is just changing the template, the title may be mixed
+ * until the next change. Fails: never.
  */
 #ifndef KVSTASH_MASTER_PROC_TITLE_H
 #define KVSTASH_MASTER_PROC_TITLE_H
 
 #include "runtime/config/config.h"
 
-/* Where clients come: "127.0.0.1:6380", "*:6380", or the unix socket. */
+/* Writes the address to which clients connect: "127.0.0.1:6380", "*:6380", or the unix socket. */
 void proc_title_address(const struct config_sh *c, char *text, size_t room);
-/* Titles this process as the parameters say now. config_file: "" if there is none. */
+/* Sets this process's title as the parameters say now. config_file: "" if there is none. */
 void proc_title_set(const struct config_sh *c, const char *config_file);
 
 #endif

@@ -1,8 +1,8 @@
-/* tls_keeper.c - certificates, keys and their time (see tls_keeper.h).
+/* tls_keeper.c - reloads certificates, rotates ticket keys and warns of expiry (see tls_keeper.h).
  *
- * What was read is wiped as soon as it is in the vault. A ticket's key is in use for a while and
- * taken for as long again, so that every ticket is good for its session's time, and none that was
- * caught on the way can be read for ever by who gets hold of the key.
+ * The master wipes what it has read as soon as that is in the vault. A ticket key encrypts for one
+ * period and is accepted for another. So every ticket is valid for its session's time, and a stolen
+ * key opens the recorded tickets of a limited time only.
  */
 #include "master/tls_keeper.h"
 
@@ -25,47 +25,48 @@
 #define KEY_MAX_S 86400
 #define DAY_S 86400
 
-/* The process's only one, as the vault is. */
+/* The master has one keeper, as it has one vault. */
 static struct {
     struct tls_material found;     /* too large for the stack; wiped after each use */
-    struct config_sh config;       /* what it was read by */
+    struct config_sh config;       /* the parameters that named its files */
     const struct tls_vault *vault; /* NULL: nothing is in force yet */
     struct tls_ends ends;          /* of the certificates in force */
-    time_t told;                   /* that it ends */
+    time_t told;                   /* when the log last warned of the expiry */
     struct tls_watch watch;
     int64_t looked_ns, turned_ns;
 } keeper;
 
 static void
-wipe(void)
+wipe_material(void)
 {
     OPENSSL_cleanse(&keeper.found, tls_material_bytes(&keeper.found));
 }
 
-/* What new files would take the place of. */
+/* The certificates and keys that new files would replace; NULL: none. */
 static const struct tls_material *
-in_force(void)
+material_in_force(void)
 {
     return keeper.vault && keeper.vault->materials > 0 ? &keeper.vault->material : NULL;
 }
 
-/* Reads what the settings name. */
+/* Reads the files that the settings name. */
 static bool
-read_settled(const struct settings *s, struct tls_ends *ends, char error[SETTINGS_ERROR_MAX])
+read_configured_files(
+    const struct settings *s, struct tls_ends *ends, char error[SETTINGS_ERROR_MAX])
 {
     struct tls_trouble trouble;
-    if (tls_files_read(&keeper.found, &s->values, in_force(), ends, &trouble))
+    if (tls_files_read(&keeper.found, &s->values, material_in_force(), ends, &trouble))
         return true;
     int named = trouble.id;
-    if (s->source[named] == SETTINGS_DEFAULT) /* then who wants TLS is to be told */
+    if (s->source[named] == SETTINGS_DEFAULT) /* then name the setting that turns TLS on */
         named = tls_spoken_by(&s->values);
     const char *where = s->where[named];
     return settings_fail(error, "%s%s%s", where, where[0] ? ": " : "", trouble.text);
 }
 
-/* Some clients may need what has ended, so it is told, once. */
+/* Some clients may need an expired chain certificate, so the log reports it once. */
 static void
-tell_ended(void)
+log_expired_chain(void)
 {
     char day[32];
     struct tm tm;
@@ -81,8 +82,8 @@ bool
 tls_keeper_check(const struct settings *s, char error[SETTINGS_ERROR_MAX])
 {
     struct tls_ends ends;
-    bool ok = !tls_is_spoken(&s->values) || read_settled(s, &ends, error);
-    wipe();
+    bool ok = !tls_is_spoken(&s->values) || read_configured_files(s, &ends, error);
+    wipe_material();
     return ok;
 }
 
@@ -100,12 +101,12 @@ tls_keeper_open(struct heritage *h, const struct settings *s, char error[SETTING
     keeper.vault = h->tls;
     if (!speaks)
         return true;
-    bool ok = read_settled(s, &keeper.ends, error);
+    bool ok = read_configured_files(s, &keeper.ends, error);
     if (ok) {
         tls_vault_put(h->tls, &keeper.found);
-        tell_ended();
+        log_expired_chain();
     }
-    wipe();
+    wipe_material();
     return ok;
 }
 
@@ -141,14 +142,15 @@ suits_tls(const struct heritage *h, const struct config_sh *c, struct tls_troubl
             "the server was started without a tls-cert-file: start it with one");
         return false;
     }
-    bool good = tls_files_read(&keeper.found, c, in_force(), &ends, trouble);
-    wipe();
+    bool good = tls_files_read(&keeper.found, c, material_in_force(), &ends, trouble);
+    wipe_material();
     return good;
 }
 
-/* Would these parameters do? Nothing is changed yet. While names are looked up there is no answer. */
+/* Checks the values that CONFIG SET proposes, and puts none in force yet. It does not answer while
+ * a name lookup runs. */
 static void
-answer(const struct heritage *h, struct control_sh *control, uint64_t number)
+answer_try_config(const struct heritage *h, struct control_sh *control, uint64_t number)
 {
     struct tls_change_sh *t = &control->tls;
     struct tls_trouble trouble;
@@ -172,26 +174,26 @@ answer(const struct heritage *h, struct control_sh *control, uint64_t number)
 }
 
 static void
-use_found(struct tls_vault *vault, const struct tls_ends *ends)
+install_material(struct tls_vault *vault, const struct tls_ends *ends)
 {
     tls_vault_put(vault, &keeper.found);
     keeper.ends = *ends;
     keeper.told = 0;
     log_notice("TLS: certificate and key were reloaded");
-    tell_ended();
+    log_expired_chain();
 }
 
-/* What cannot be used changes nothing. */
+/* If the new files are unusable, the old certificate stays. */
 static void
-read_anew(struct tls_vault *vault)
+reload_files(struct tls_vault *vault)
 {
     struct tls_trouble trouble;
     struct tls_ends ends;
-    if (tls_files_read(&keeper.found, &keeper.config, in_force(), &ends, &trouble))
-        use_found(vault, &ends);
+    if (tls_files_read(&keeper.found, &keeper.config, material_in_force(), &ends, &trouble))
+        install_material(vault, &ends);
     else
         log_warning("TLS reload failed, keeping the current certificate: %s", trouble.text);
-    wipe();
+    wipe_material();
 }
 
 static void
@@ -200,23 +202,24 @@ reload_if_renewed(struct tls_vault *vault, struct control_sh *control)
     struct tls_trouble trouble;
     struct tls_ends ends;
     const int64_t interval_s = config_value(&control->config.live, PARAM_TLS_AUTO_RELOAD_INTERVAL);
-    if (!in_force() || !tls_watch_is_due(&keeper.watch, interval_s, clock_ms()) ||
+    if (!material_in_force() || !tls_watch_is_due(&keeper.watch, interval_s, clock_ms()) ||
         !config_snapshot(&control->config, &keeper.config) || !tls_is_spoken(&keeper.config))
         return;
     const bool readable = tls_files_collect(&keeper.found, &keeper.config, &trouble);
-    if (tls_watch_has_change(&keeper.watch, readable ? &keeper.found : NULL, in_force())) {
+    if (tls_watch_has_change(&keeper.watch, readable ? &keeper.found : NULL, material_in_force())) {
         if (readable &&
-            tls_files_check_renewal(&keeper.found, &keeper.config, in_force(), &ends, &trouble))
-            use_found(vault, &ends);
+            tls_files_check_renewal(
+                &keeper.found, &keeper.config, material_in_force(), &ends, &trouble))
+            install_material(vault, &ends);
         else
             tls_watch_warn(&keeper.watch, trouble.text);
     }
-    wipe();
+    wipe_material();
 }
 
-/* Puts in force what was published. False: it is just being changed. */
+/* Applies the published parameters. False: a worker is just changing them. */
 static bool
-follow(const struct heritage *h, struct control_sh *control)
+apply_config(const struct heritage *h, struct control_sh *control)
 {
     struct order_sh *order = order_of(control, ORDER_USE_CONFIG);
     uint64_t generation = atomic_load(&control->config.generation);
@@ -224,7 +227,7 @@ follow(const struct heritage *h, struct control_sh *control)
     if (due && !config_snapshot(&control->config, &keeper.config))
         return false;
     if (due && h->tls && tls_is_spoken(&keeper.config))
-        read_anew(h->tls);
+        reload_files(h->tls);
     if (due) {
         ports_take(h, control, &keeper.config);
         resize_take(h, control, &keeper.config);
@@ -236,7 +239,7 @@ follow(const struct heritage *h, struct control_sh *control)
 /* ---- time ------------------------------------------------------------------------------------ */
 
 static void
-turn_keys(struct tls_vault *vault, int64_t now_ns, int64_t session_s)
+rotate_ticket_keys(struct tls_vault *vault, int64_t now_ns, int64_t session_s)
 {
     int64_t s = session_s < KEY_MIN_S ? KEY_MIN_S : session_s > KEY_MAX_S ? KEY_MAX_S : session_s;
     if (now_ns - keeper.turned_ns > s * SECOND_NS && tls_vault_turn_keys(vault))
@@ -244,7 +247,7 @@ turn_keys(struct tls_vault *vault, int64_t now_ns, int64_t session_s)
 }
 
 static void
-warn_of(const char *certificate, time_t end, time_t now)
+warn_if_expiring(const char *certificate, time_t end, time_t now)
 {
     char day[32];
     struct tm tm;
@@ -256,17 +259,17 @@ warn_of(const char *certificate, time_t end, time_t now)
         end > now ? "expires" : "has expired", day);
 }
 
-/* Once a day. */
+/* Warns at most once a day. */
 static void
-warn(time_t now, bool auto_reloads)
+warn_of_expiry(time_t now, bool auto_reloads)
 {
     if (keeper.ends.own == 0 || now - keeper.told < DAY_S ||
         (auto_reloads && !tls_expiry_is_near(&keeper.vault->expiry, now)))
         return;
-    warn_of("", keeper.ends.own, now);
+    warn_if_expiring("", keeper.ends.own, now);
     const time_t client = keeper.vault->expiry.at[TLS_ROLE_CLIENT];
     if (client && client != keeper.ends.own)
-        warn_of(" of tls-client-cert-file", client, now);
+        warn_if_expiring(" of tls-client-cert-file", client, now);
 }
 
 void
@@ -275,13 +278,16 @@ tls_keeper_look(const struct heritage *h, struct control_sh *control)
     int64_t now_ns = clock_ns();
     const struct order_sh *order = order_of(control, ORDER_TRY_CONFIG);
     bool asked = order_is_open(order);
-    /* in this order: a question makes ready other listeners than those of the change before it */
-    if (follow(h, control) && asked)
-        answer(h, control, order_last(order).number);
+    /* Apply first: checking the next change discards the listeners that were prepared for this
+     * one. */
+    if (apply_config(h, control) && asked)
+        answer_try_config(h, control, order_last(order).number);
     reload_if_renewed(h->tls, control);
     if (!h->tls || now_ns - keeper.looked_ns < SECOND_NS)
         return;
     keeper.looked_ns = now_ns;
-    turn_keys(h->tls, now_ns, config_value(&control->config.live, PARAM_TLS_SESSION_CACHE_TIMEOUT));
-    warn(time(NULL), config_value(&control->config.live, PARAM_TLS_AUTO_RELOAD_INTERVAL) > 0);
+    rotate_ticket_keys(
+        h->tls, now_ns, config_value(&control->config.live, PARAM_TLS_SESSION_CACHE_TIMEOUT));
+    warn_of_expiry(
+        time(NULL), config_value(&control->config.live, PARAM_TLS_AUTO_RELOAD_INTERVAL) > 0);
 }

@@ -50,26 +50,26 @@ upgrade_ask(struct upgrade *u)
     u->step = UPGRADE_ASKED;
 }
 
-/* Who asks, for the log. */
+/* The upgrade's cause, for the log. */
 static const char *
-cause(const struct upgrade *u)
+upgrade_cause(const struct upgrade *u)
 {
     return u->places ? "workers" : "SIGUSR2";
 }
 
 static void
-refuse(struct upgrade *u, const char *why)
+refuse_upgrade(struct upgrade *u, const char *why)
 {
-    log_warning("%s: %s does not take over: %s; the server keeps running unchanged", cause(u),
-        handover_program(), why);
+    log_warning("%s: %s does not take over: %s; the server keeps running unchanged",
+        upgrade_cause(u), handover_program(), why);
     u->refused = u->places;
     supervise_ready("Ready to accept connections; the last upgrade was refused: see the log");
     u->step = UPGRADE_NOT;
 }
 
-/* What can be told without the new program. NULL: nothing is in the way. */
+/* A reason against the upgrade that the master knows without the new program; NULL: none. */
 static const char *
-obstacle(const struct upgrade *u)
+find_obstacle(const struct upgrade *u)
 {
     const struct options *o = u->options;
     if (o->standard_input || (o->file && strcmp(o->file, "-") == 0))
@@ -81,11 +81,11 @@ obstacle(const struct upgrade *u)
     return NULL;
 }
 
-/* ---- what the next program gets ----------------------------------------------------------------- */
+/* ---- state for the next program -------------------------------------------------------------- */
 
-/* False: errno. What CONFIG SET has changed, a password perhaps, would be lost. */
+/* False with errno: the values of CONFIG SET, perhaps a password, would be lost. */
 static bool
-leave_descriptors(const struct upgrade *u)
+pass_descriptors(const struct upgrade *u)
 {
     const struct heritage *h = u->heritage;
     int settings = carried_write(u->begun, control_of(u));
@@ -106,7 +106,7 @@ leave_descriptors(const struct upgrade *u)
 }
 
 static struct handover_work
-work_of(const struct upgrade *u)
+unfinished_work(const struct upgrade *u)
 {
     const struct control_sh *c = control_of(u);
     int64_t pause = atomic_load(&c->pause_until_ms);
@@ -116,7 +116,7 @@ work_of(const struct upgrade *u)
     return (struct handover_work){
         .save_failed = failed,
         .saves_refuse = failed && (atomic_load(&c->persist.refuse_writes) & PERSIST_REFUSE_RDB),
-        .pause_until_ms = pause == INT64_MAX ? 0 : pause, /* a failover's, which has just begun */
+        .pause_until_ms = pause == INT64_MAX ? 0 : pause, /* a failover has just begun that pause */
         .pause_all = atomic_load(&c->pause_all) != 0,
         .save = order_is_open(order_of(c, ORDER_BGSAVE)) || order_is_open(order_of(c, ORDER_SAVE)),
         .rewrite = atomic_load(&c->persist.rewrite_runs) == PERSIST_REWRITE_RUNS ||
@@ -126,7 +126,8 @@ work_of(const struct upgrade *u)
     };
 }
 
-/* When nobody is left who could change it. 0: there is none, or the cluster's agent has to tell it anew. */
+/* Saves the cluster map in a file, once no child can change it. 0: there is no map, or the
+ * cluster's agent must send it again. */
 static int
 map_file(const struct control_sh *c)
 {
@@ -145,9 +146,10 @@ map_file(const struct control_sh *c)
 
 /* ---- the rehearsal ----------------------------------------------------------------------------- */
 
-/* In the child, whose group may have others: the program may be a script. */
+/* Runs in the child. The child gets a process group, because the program may be a script with
+ * children. */
 static _Noreturn void
-run(int to)
+exec_rehearsal(int to)
 {
     const char *program = handover_program();
     sigset_t none;
@@ -165,31 +167,31 @@ run(int to)
 }
 
 static void
-begin(struct upgrade *u)
+start_rehearsal(struct upgrade *u)
 {
     int ends[2];
-    const char *why = obstacle(u);
+    const char *why = find_obstacle(u);
     if (why) {
-        refuse(u, why);
+        refuse_upgrade(u, why);
         return;
     }
-    if (!leave_descriptors(u) || pipe2(ends, O_CLOEXEC) != 0) {
-        refuse(u, strerror(errno));
+    if (!pass_descriptors(u) || pipe2(ends, O_CLOEXEC) != 0) {
+        refuse_upgrade(u, strerror(errno));
         return;
     }
-    log_notice("%s: checking whether %s can take over", cause(u), handover_program());
+    log_notice("%s: checking whether %s can take over", upgrade_cause(u), handover_program());
     fflush(stdout);
     pid_t pid = fork();
     if (pid == 0)
-        run(ends[1]);
+        exec_rehearsal(ends[1]);
     close(ends[1]);
     if (pid < 0) {
         close(ends[0]);
-        refuse(u, strerror(errno));
+        refuse_upgrade(u, strerror(errno));
         return;
     }
     fcntl(ends[0], F_SETFL, O_NONBLOCK);
-    setpgid(pid, pid); /* whoever is faster */
+    setpgid(pid, pid); /* the child does the same; either may be first */
     u->rehearsal = pid;
     u->from = ends[0];
     u->said = 0;
@@ -198,7 +200,7 @@ begin(struct upgrade *u)
     u->step = UPGRADE_REHEARSES;
 }
 
-/* What was said last, without the program's name in front. */
+/* The last line of the rehearsal's output, without the program's name in front. */
 static const char *
 last_line(struct upgrade *u)
 {
@@ -210,12 +212,12 @@ last_line(struct upgrade *u)
     return strncmp(line, name, sizeof name - 1) == 0 ? line + sizeof name - 1 : line;
 }
 
-/* A long text keeps its end. */
+/* Reads the rehearsal's output, and keeps only the end of a long one. */
 static void
-listen_to(struct upgrade *u)
+read_rehearsal(struct upgrade *u)
 {
-    /* The end of the pipe may never come: a process that left the shared descriptors while begin()
-     * had the writing end open has a copy of it. */
+    /* The end of the pipe may never come: a process that left the shared descriptors while
+     * start_rehearsal had the writing end open has a copy of it. */
     bool ended = kill(u->rehearsal, 0) != 0 && errno == ESRCH;
     ssize_t n;
     while ((n = read(u->from, u->text + u->said, sizeof u->text - 1 - u->said)) > 0) {
@@ -233,22 +235,22 @@ listen_to(struct upgrade *u)
     if (silent) {
         kill(-u->rehearsal, SIGKILL);
         snprintf(u->text, sizeof u->text, "it did not answer within %u seconds", u->rehearsal_s);
-        refuse(u, u->text);
+        refuse_upgrade(u, u->text);
     } else if (strcmp(line, UPGRADE_GOOD) == 0) {
         u->step = UPGRADE_WAITS;
         u->until_ns = clock_ns() + MIGRATE_NS;
     } else {
-        refuse(u, line[0] ? line : "it exited without an answer");
+        refuse_upgrade(u, line[0] ? line : "it exited without an answer");
     }
 }
 
 /* ---- the next program ------------------------------------------------------------------- */
 
-/* A region that is being loaded would be made anew, and one whose gate is closed is in the middle of
- * something. An end that was just asked for would be forgotten, and a failover would let clients write
- * what the next leader does not get. */
+/* Can the next program take over now? It would discard a region that is being loaded, and a closed
+ * gate means that an operation is half done. It would forget a shutdown that was just requested,
+ * and during a failover it would accept writes that the next primary does not get. */
 static bool
-is_whole(const struct upgrade *u)
+may_upgrade(const struct upgrade *u)
 {
     struct control_sh *c = u->heritage->region->shared;
     return atomic_load(&u->heritage->region->header->state) == SHM_REGION_READY &&
@@ -266,12 +268,12 @@ awaits_command(const struct upgrade *u)
 }
 
 static void
-go(struct upgrade *u)
+exec_new_program(struct upgrade *u)
 {
     const char *program = handover_program();
-    struct handover_work work = work_of(u);
-    if (!leave_descriptors(u)) {
-        refuse(u, strerror(errno));
+    struct handover_work work = unfinished_work(u);
+    if (!pass_descriptors(u)) {
+        refuse_upgrade(u, strerror(errno));
         barrier_cancel(u->children);
         return;
     }
@@ -297,15 +299,16 @@ stop_workers(struct upgrade *u)
 {
     if (u->children->step < QUIESCE_NO_READS || u->paused_ns == 0)
         u->paused_ns = clock_ns();
-    if (!is_whole(u))
+    if (!may_upgrade(u))
         barrier_cancel(u->children);
-    else if (barrier_advance(u->children) && is_whole(u)) /* a last request may have changed that */
-        go(u);
+    else if (barrier_advance(u->children) && may_upgrade(u)) /* a late request may change it */
+        exec_new_program(u);
 }
 
-/* More workers than there are places for. If they cannot be had, the number is put back, once. */
+/* Requests an upgrade if `workers` exceeds the worker slots. If that upgrade is refused, it resets
+ * the parameter, once. */
 static void
-look_at_workers(struct upgrade *u)
+check_worker_slots(struct upgrade *u)
 {
     struct control_sh *c = u->heritage->region->shared;
     unsigned places = resize_places(u->heritage, c);
@@ -325,11 +328,11 @@ void
 upgrade_look(struct upgrade *u)
 {
     if (u->step == UPGRADE_NOT)
-        look_at_workers(u);
+        check_worker_slots(u);
     if (u->step == UPGRADE_ASKED)
-        begin(u);
+        start_rehearsal(u);
     if (u->step == UPGRADE_REHEARSES)
-        listen_to(u);
+        read_rehearsal(u);
     /* The next program would count a --restore-from that is still due as spent. */
     if (u->step == UPGRADE_WAITS && !restoring_is_awaited(control_of(u)) && !awaits_command(u) &&
         away_may(&u->away, control_of(u), CONTROL_AWAY_UPGRADE, AWAY_MS))

@@ -1,12 +1,14 @@
-/* upgrade.h - SIGUSR2: the program that now lies at the server's path takes over.
+/* upgrade.h - upgrades the server in place: at SIGUSR2, the program that now lies at the server's
+ * path takes over.
  *
- * First it runs beside the server, with --rehearse: it looks at the configuration, at the region's
- * format and at the addresses to listen on, and says whether it could serve. A refusal, a crash or
- * a hang is logged, and the server goes on. Then the workers stop (barrier.h), and the master
- * kills its children and becomes the new program (handover.h).
+ * First that program runs as a child, with --rehearse: it checks the configuration, the region's
+ * format and the addresses to listen on, and reports whether it could serve. If it refuses, crashes
+ * or hangs, the master logs that and keeps serving. Otherwise the workers stop (barrier.h), and the
+ * master kills its children and becomes the new program (handover.h).
  *
- * If the path still has the same program, that reads its configuration anew: so parameters change
- * that count only from a start on. In the same way CONFIG SET gets places for more workers (resize.h).
+ * If the path still has the same program, that reads its configuration again, which applies
+ * parameters that need a restart. In the same way CONFIG SET gets slots for more workers
+ * (resize.h).
  *
  * Process: master. Locks: none. Fails: logged.
  */
@@ -40,26 +42,27 @@ struct upgrade {
     const struct options *options;
     const struct settings *begun; /* see carried.h */
     int lock;                     /* of the data directory; -1: it has none */
-    int log_pipe;                 /* where children's records come */
+    int log_pipe;                 /* the children's log records arrive here */
     enum upgrade_step step;
-    unsigned workers; /* that serve, without those for which there is no place yet */
-    unsigned places;  /* for which it is asked; 0: by SIGUSR2 */
-    unsigned refused; /* as many there cannot be; 0: nothing was refused */
+    unsigned workers; /* that serve, without those that have no slot yet */
+    unsigned places;  /* the worker slots that CONFIG SET needs; 0: SIGUSR2 asked */
+    unsigned refused; /* a number of slots that was refused; 0: none */
     struct away away;
     unsigned rehearsal_s; /* its time limit */
     int64_t paused_ns;    /* since when the workers read no requests */
     pid_t rehearsal;
-    int from; /* what it says comes here */
+    int from; /* the pipe with its output */
     int64_t until_ns;
     size_t said;
     char text[UPGRADE_SAID_MAX];
 };
 
-/* Asks for it; nothing happens if it is under way. */
+/* Requests an upgrade, unless one is under way. */
 void upgrade_ask(struct upgrade *u);
-/* Once a round of the master's loop, while the server is ready and does not end. */
+/* Call it in each round of the master's loop, while the server is ready and is not shutting
+ * down. */
 void upgrade_look(struct upgrade *u);
-/* In all other rounds: workers that have begun to stop serve again. */
+/* Call it in all other rounds: workers that have begun to stop serve again. */
 void upgrade_suspend(struct upgrade *u);
 
 #endif

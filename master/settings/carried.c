@@ -1,7 +1,7 @@
 /* carried.c - see carried.h.
  *
- * The file: name, asked, live, each with a NUL behind it, for each parameter. The users' lines stand in
- * the place of `asked`, under a name that no parameter has.
+ * For each parameter the file has name, asked and live, each followed by a NUL. The users' lines
+ * stand in the place of `asked`, under a name that no parameter has.
  *
  * For a parameter, the note's `live` is UNNAMED if no file or option named it. For the users it has
  * the lines that count as long as the region has edits that no worker has applied. Lines that do not
@@ -53,9 +53,9 @@ struct entry {
     const char *name, *said, *live;
 };
 
-static struct config_sh asked; /* what files and options said last */
-/* Those whose value has come from the program before, or for which the file has changed: the value
- * with which the server started is no longer what this machine makes of the file's. */
+static struct config_sh asked; /* the values that files and options gave last */
+/* Marks a parameter whose value has come from the previous program, or has changed in the file. Its
+ * value at the start is then no longer the file's value as fitted to this machine. */
 static bool carried[PARAM_COUNT];
 static bool is_named[PARAM_COUNT]; /* by a file or an option, at the start or since */
 
@@ -69,7 +69,7 @@ text_of(const struct config_sh *c, int id, char text[PARAM_TEXT_MAX])
 }
 
 static void
-put(struct buf *b, const char *text)
+put_string(struct buf *b, const char *text)
 {
     buf_append(b, text, strlen(text) + 1);
 }
@@ -78,10 +78,10 @@ static void
 put_text(struct buf *b, const struct buf *text)
 {
     buf_append(b, buf_head(text), buf_pending(text));
-    put(b, "");
+    put_string(b, "");
 }
 
-/* Reads one and moves *at behind it. end[-1] is a NUL. */
+/* Reads one entry and moves *at past it. end[-1] is a NUL. */
 static struct entry
 read_entry(const char **at, const char *end)
 {
@@ -99,7 +99,7 @@ is_reloading(const struct control_sh *control, int id)
 }
 
 static bool
-is_equal(const struct config_sh *a, const struct config_sh *b, int id)
+is_same_value(const struct config_sh *a, const struct config_sh *b, int id)
 {
     char text_a[PARAM_TEXT_MAX], text_b[PARAM_TEXT_MAX];
     return strcmp(text_of(a, id, text_a), text_of(b, id, text_b)) == 0;
@@ -109,7 +109,7 @@ static void
 note_asked(const struct config_sh *now, int id)
 {
     struct param_value v = {0};
-    carried[id] |= !is_equal(&asked, now, id);
+    carried[id] |= !is_same_value(&asked, now, id);
     config_get(now, id, &v);
     config_put(&asked, id, &v);
 }
@@ -141,9 +141,9 @@ carried_rewritten(const struct options *o, struct control_sh *control, const str
     note_names(&now);
     config_copy(&live, &control->config.live);
     for (int id = 0; id < PARAM_COUNT; id++)
-        if (is_equal(&now.values, &live, id))
+        if (is_same_value(&now.values, &live, id))
             note_asked(&now.values, id);
-    if (is_equal(&now.values, &live, PARAM_REPLICAOF))
+    if (is_same_value(&now.values, &live, PARAM_REPLICAOF))
         replica_rewritten(control);
     if (buf_pending(users) > 0 && now.users_len > 0)
         carried_users_note(users, users_all_channels(&now));
@@ -159,25 +159,25 @@ carried_write(const struct settings *begun, const struct control_sh *control)
     buf_init(&b);
     config_copy(&live, &control->config.live);
     snprintf(said, sizeof said, "%u", headcount_default(begun));
-    put(&b, DEFAULT_WORKERS);
-    put(&b, said);
-    put(&b, "");
+    put_string(&b, DEFAULT_WORKERS);
+    put_string(&b, said);
+    put_string(&b, "");
     for (int id = 0; id < PARAM_COUNT; id++) {
         text_of(&begun->values, id, was);
         text_of(&asked, id, said);
         text_of(&live, id, now);
         if ((params[id].flags & PARAM_IMMUTABLE) || strcmp(now, said) == 0 ||
-            (strcmp(now, was) == 0 && !carried[id])) /* the machine had no more to give */
+            (strcmp(now, was) == 0 && !carried[id])) /* the start fitted it to the machine */
             continue;
         if (is_reloading(control, id))
             continue;
-        put(&b, params[id].name);
-        put(&b, said);
-        put(&b, now);
+        put_string(&b, params[id].name);
+        put_string(&b, said);
+        put_string(&b, now);
     }
-    put(&b, USERS);
+    put_string(&b, USERS);
     put_text(&b, users);
-    put(&b, "");
+    put_string(&b, "");
     errno = ENOMEM;
     int fd = buf_failed(&b) ? -1 : memfd_create("kvstash-settings", MFD_CLOEXEC);
     if (fd >= 0 && !fd_write_all(fd, buf_head(&b), buf_pending(&b))) {
@@ -212,7 +212,7 @@ is_edited(const struct settings *s, int id, const char *said)
 }
 
 static void
-take_one(struct settings *s, const char *name, const char *said, const char *live)
+restore_value(struct settings *s, const char *name, const char *said, const char *live)
 {
     char why[PARAM_ERROR_MAX];
     struct param_value v = {0};
@@ -248,7 +248,7 @@ carried_take(int fd, struct settings *s)
         else if (strcmp(e.name, DEFAULT_WORKERS) == 0)
             take_default_workers(s, e.said);
         else
-            take_one(s, e.name, e.said, e.live);
+            restore_value(s, e.name, e.said, e.live);
     }
     free(text);
 }
@@ -269,15 +269,15 @@ put_users(struct buf *b, const struct control_sh *control)
     const size_t more = unapplied == said ? 0 : buf_pending(unapplied);
     char text[CHECKSUM_TEXT];
     if (buf_pending(b) + sizeof USERS + buf_pending(said) + more + 2 > CONFIG_NOTE_BYTES) {
-        put(b, USERS_CHECKSUM);
-        put(b, checksum_of(said, text));
-        put(b, checksum_of(unapplied, text));
+        put_string(b, USERS_CHECKSUM);
+        put_string(b, checksum_of(said, text));
+        put_string(b, checksum_of(unapplied, text));
         return;
     }
-    put(b, USERS);
+    put_string(b, USERS);
     put_text(b, said);
     buf_append(b, buf_head(unapplied), more);
-    put(b, "");
+    put_string(b, "");
 }
 
 static void
@@ -294,9 +294,9 @@ static void
 put_asked(struct buf *b, int id)
 {
     char said[PARAM_TEXT_MAX];
-    put(b, params[id].name);
-    put(b, text_of(&asked, id, said));
-    put(b, is_named[id] ? "" : UNNAMED);
+    put_string(b, params[id].name);
+    put_string(b, text_of(&asked, id, said));
+    put_string(b, is_named[id] ? "" : UNNAMED);
 }
 
 void
@@ -341,13 +341,13 @@ find_noted(const struct control_sh *control, const char *name, struct entry *e)
 }
 
 static void
-resume_one(const struct control_sh *control, struct settings *s, int id, const char *live)
+resume_parameter(const struct control_sh *control, struct settings *s, int id, const char *live)
 {
     struct entry e;
     if (!find_noted(control, params[id].name, &e) || strcmp(e.said, live) == 0 ||
         is_reloading(control, id) || (is_named[id] && strcmp(e.live, UNNAMED) == 0))
         return;
-    take_one(s, e.name, e.said, live);
+    restore_value(s, e.name, e.said, live);
     if (carried[id])
         log_notice("%s stays as CONFIG SET left it before the crash; after a shutdown the "
                    "configuration counts",
@@ -356,7 +356,7 @@ resume_one(const struct control_sh *control, struct settings *s, int id, const c
 
 /* A job may have switched saves or the log off for a bulk load, and the crash has ended that job. */
 static bool
-gives_files_up(const struct config_sh *values, int id)
+turns_persistence_off(const struct config_sh *values, int id)
 {
     return id == PARAM_SAVE ? config_value(values, id) == 0
                             : id == PARAM_APPENDONLY && !config_requires_log(values);
@@ -373,8 +373,8 @@ carried_resume_parameters(const struct shm_region *region, struct settings *s)
         return;
     config_copy(&values, atomic_load(&page->next_whole) ? &page->next : &page->live);
     for (size_t i = 0; i < PROTECTING; i++)
-        if (protecting[i] != PARAM_REQUIREPASS && !gives_files_up(&values, protecting[i]))
-            resume_one(control, s, protecting[i], text_of(&values, protecting[i], live));
+        if (protecting[i] != PARAM_REQUIREPASS && !turns_persistence_off(&values, protecting[i]))
+            resume_parameter(control, s, protecting[i], text_of(&values, protecting[i], live));
 }
 
 static const char *
@@ -423,7 +423,7 @@ carried_resume_users(
         return users_begin(s, all_channels, error);
     snprintf(live, sizeof live, "%.*s", PARAM_TEXT_MAX - 1,
         control->config.live.text[PARAM_TEXT_REQUIREPASS]);
-    resume_one(control, s, PARAM_REQUIREPASS, live);
+    resume_parameter(control, s, PARAM_REQUIREPASS, live);
     if (settings_number(s, PARAM_ACL_REPLICATE)) /* the file and the data have the users */
         return true;
     if (shm_recover_keeps_users(region))

@@ -10,8 +10,8 @@
 #include "runtime/acl/acl_store.h"
 #include "runtime/server/control.h"
 
-static struct buf before; /* what the configuration said to the program before; empty: not known */
-static struct buf said;   /* what it said last */
+static struct buf before; /* the previous program's configured users; empty: not known */
+static struct buf said;   /* the users that the configuration had last */
 
 static void
 append_line(struct buf *lines, const struct acl_user *u)
@@ -173,7 +173,7 @@ carried_users_said(void)
     return &said;
 }
 
-/* Edits that no worker could apply yet are found again by the next program. */
+/* The next program finds the edits again that no worker has applied yet. */
 const struct buf *
 carried_users_lines(const struct control_sh *c)
 {

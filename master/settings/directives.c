@@ -1,4 +1,4 @@
-/* directives.c - what stands in a redis.conf beside parameters (see directives.h).
+/* directives.c - the table of redis.conf's directives (see directives.h).
  */
 #include "master/settings/directives.h"
 
@@ -59,7 +59,7 @@ const struct directive directives[] = {
 _Static_assert(sizeof directives / sizeof directives[0] - 1 <= DIRECTIVES_MAX,
     "settings.h keeps a note for each row");
 
-/* A row's name may stand for all that begin like it. */
+/* A row's name that ends with '*' matches all names with that prefix. */
 static bool
 is_name(const char *row, const char *name, size_t len)
 {
@@ -137,7 +137,7 @@ directive_word(const char *name, const char *word)
         {"cluster-slot-stats-enabled", "cpu", "yes"},
         {"cluster-slot-stats-enabled", "net", "yes"},
         {"cluster-slot-stats-enabled", "mem", "yes"},
-        /* a cluster's primary always hands over before it ends */
+        /* a cluster's primary always hands over before it shuts down */
         {"shutdown-on-sigint", "failover", "default"},
         {"shutdown-on-sigterm", "failover", "default"},
     };

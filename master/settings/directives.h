@@ -1,7 +1,7 @@
-/* directives.h - lines of a redis.conf, and options of redis-server's command line, that are no
+/* directives.h - lists the lines of a redis.conf, and the options of redis-server, that are not
  * parameters. Those of later versions, and of Valkey, are the rows of tbl_foreign.h.
  *
- * Process: master. Locks: none. Fails: a sentence with the remedy, returned; nothing is done then.
+ * Process: master. Locks: none. Fails: returns a sentence with the remedy, and changes nothing.
  */
 #ifndef KVSTASH_MASTER_DIRECTIVES_H
 #define KVSTASH_MASTER_DIRECTIVES_H
@@ -12,23 +12,23 @@
 #define DIRECTIVES_MAX 112
 
 enum directive_kind {
-    DIRECTIVE_INCLUDE,     /* more lines */
+    DIRECTIVE_INCLUDE,     /* reads another file */
     DIRECTIVE_USER,        /* a user of the access control lists */
     DIRECTIVE_RENAME,      /* a command gets another name, or none */
     DIRECTIVE_MODULE,      /* loadmodule: the module's own row counts; `text` if it has none */
     DIRECTIVE_BUILT_IN,    /* a module whose commands are there; its arguments are parameters,
                               or with `text` are idle */
     DIRECTIVE_SAME,        /* the parameter `text` by another name */
-    DIRECTIVE_IGNORED,     /* nothing is to be done, and nothing is said */
-    DIRECTIVE_IDLE,        /* taken without effect, which the log says once; `text` says why */
+    DIRECTIVE_IGNORED,     /* accepted silently, without effect */
+    DIRECTIVE_IDLE,        /* accepted without effect, and logged once; `text` says why */
     DIRECTIVE_UNSUPPORTED, /* refused; `text` says what to do */
 };
 
 struct directive {
-    const char *name; /* "rdma-*": all that begin so */
+    const char *name; /* "rdma-*": all names with this prefix */
     enum directive_kind kind;
     const char *text;
-    const char *usual; /* the value that asks for nothing; NULL: there is none */
+    const char *usual; /* the value that needs no feature; NULL: there is none */
     const char *since; /* the first server that has it; NULL: Redis 7.0 */
 };
 
@@ -45,7 +45,7 @@ const struct directive *directive_of_module(const char *path, size_t len);
 /* The parameter that an argument of a built-in module sets; NULL: there is none. */
 const char *directive_module_param(const char *argument);
 
-/* A parameter's value in the words of later versions becomes the nearest of ours. */
+/* Translates a parameter's value from the words of later versions to our nearest one. */
 const char *directive_word(const char *name, const char *word);
 
 #endif

@@ -1,4 +1,5 @@
-/* features.h - kvstash --features: what this binary has, from the tables that the server runs by.
+/* features.h - kvstash --features: prints this binary's commands and types, from the server's own
+ * tables.
  *
  * kvstash-cli check --server reads it (cli/check/check_target.h).
  *

@@ -1,4 +1,5 @@
-/* filed_users.h - acl-replicate: a start has the users of kvstash.users instead of the configured.
+/* filed_users.h - with acl-replicate, a start reads its users from kvstash.users instead of the
+ * configuration.
  *
  * The housekeeper writes that file (worker/housekeeper/users_file.h).
  *
@@ -14,10 +15,10 @@ struct control_sh;
 
 /* Replaces the users of acl_start.h, if the setting is on and the file exists. False: `error`. */
 bool filed_users_read(const struct settings *s, char error[SETTINGS_ERROR_MAX]);
-/* Has that replaced them? */
+/* Has filed_users_read replaced them? */
 bool filed_users_count(void);
-/* After acl_store_begin. is_restore: this start loads a backup, whose users do not count.
- * is_own: it goes on with its own region or log, whose users may be newer than the file's. */
+/* After acl_store_begin. is_restore: this start loads a backup, whose users do not count. is_own:
+ * it continues with its own region or log, whose users may be newer than the file's. */
 void filed_users_begin(
     struct control_sh *c, const struct settings *s, bool is_restore, bool is_own);
 

@@ -20,7 +20,7 @@ is_one_of(char c, const char *set)
     return c && strchr(set, c);
 }
 
-/* Returns the next word before `end`, and moves *at behind it. An empty word: there is none. */
+/* Returns the next word before `end`, and moves *at past it. An empty word: there is none. */
 static struct acl_rule
 next_word(const char **at, const char *end)
 {

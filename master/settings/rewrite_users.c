@@ -80,7 +80,7 @@ rewrite_users(struct buf *text, const struct buf *users)
         return false;
     }
     buf_init(&value);
-    end--; /* the last line's end comes with the setting */
+    end--; /* conf_edit_set_redis adds the last newline */
     for (at += strlen(WORD); at < end;) {
         const char *word = at;
         while (at < end && *at != ' ' && *at != '\n')

@@ -1,8 +1,8 @@
-/* rewrite_users.h - the users' part of CONFIG REWRITE.
+/* rewrite_users.h - writes the users for CONFIG REWRITE.
  *
- * Users come as the lines of ACL LIST, each with its end; no text at all: they are still those of
- * the start, and the file is right. A redis.conf has lines `user`. The other syntax has requirepass
- * alone, so there a user who is more than that cannot be kept.
+ * Users come as the lines of ACL LIST, each with its newline. An empty text means that they have
+ * not changed since the start, so the file is right. A redis.conf has `user` lines. The other
+ * syntaxes have only requirepass, so they cannot store any other user or rule.
  *
  * Process: master. Locks: none. Fails: false, with the reason in the log.
  */
@@ -13,9 +13,9 @@
 
 #include "lib/base/buf.h"
 
-/* Does requirepass say all that there is to say? */
+/* Does requirepass alone describe these users? */
 bool rewrite_users_are_plain(const struct buf *users, const char *requirepass);
-/* Puts them in the place of all lines `user` of a redis.conf. */
+/* Replaces all `user` lines of a redis.conf with these users. */
 bool rewrite_users(struct buf *text, const struct buf *users);
 
 #endif

@@ -1,7 +1,7 @@
-/* settings_file.c - what files say, line by line (see settings.h).
+/* settings_file.c - reads configuration files, entry by entry (see settings.h).
  *
- * Each entry is a parameter, which settings_take looks at, or a directive of redis.conf. An
- * `include` is read at its place, so that later lines count more, as in Redis; its path is
+ * Each entry is a parameter, which settings_take checks, or a directive of redis.conf. An `include`
+ * is read at its place, so that later lines override earlier ones, as in Redis; its path is
  * relative to where the server was started, or to the data directory once a line has named that.
  * Process: master.
  */
@@ -22,7 +22,7 @@
 
 #define STANDARD_INPUT "standard input"
 #define DEPTH_MAX 16               /* of files that include files */
-#define INCLUDE_MAX (4 * PATH_MAX) /* a name and the place where it lies */
+#define INCLUDE_MAX (4 * PATH_MAX) /* a name and its directory */
 
 enum syntax { SYNTAX_LIBCONFIG, SYNTAX_REDIS, SYNTAX_YAML };
 
@@ -55,10 +55,11 @@ include_one(const struct reading *r, const char *path, const char *where)
     return read_path(&inner, path, true);
 }
 
-/* The place of a relative name: where the server was started, or the data directory once a line has
- * named that. In front of a pattern it is no part of it. */
+/* Builds the path of an included file. A relative name starts where the server was started, or in
+ * the data directory once a line has named that. Before a pattern, the directory's special
+ * characters are escaped. */
 static void
-place_of(const struct reading *r, const char *name, char path[INCLUDE_MAX])
+include_path(const struct reading *r, const char *name, char path[INCLUDE_MAX])
 {
     char dir[INCLUDE_MAX / 2];
     bool pattern = strpbrk(name, "*?[") != NULL,
@@ -79,7 +80,7 @@ static bool
 include_all(const struct reading *r, const char *name, const char *where)
 {
     char path[INCLUDE_MAX];
-    place_of(r, name, path);
+    include_path(r, name, path);
     if (!strpbrk(name, "*?["))
         return access(path, R_OK) == 0 ? include_one(r, path, where)
                                        : settings_fail(r->error, "%s: cannot read the file %s: %s",
@@ -122,7 +123,7 @@ rename_command(const struct reading *r, const char *text, unsigned count, const 
     return true;
 }
 
-/* What the rules mean is looked at when all is read (users.h). */
+/* users.h checks the rules once all files are read. */
 static bool
 take_user(const struct reading *r, const char *rules, const char *where)
 {
@@ -170,7 +171,8 @@ module_path_len(const struct conf_entry *e)
     return len;
 }
 
-/* Names and values in turns. If the module's row has a text, unknown arguments are only warned of. */
+/* Names and values alternate. If the module's row has a text, an unknown argument only causes a
+ * warning. */
 static bool
 take_module_arguments(const struct reading *r, const struct directive *d,
     const struct conf_entry *e, const char *where)
@@ -285,8 +287,8 @@ take_param(const struct reading *r, const struct conf_entry *e, int id, const ch
     if (r->syntax == SYNTAX_REDIS)
         return settings_take(
             r->settings, id, directive_word(p->name, e->text), r->source, where, r->error);
-    /* a password of digits is what was written; a number within a text of some other form may be
-     * written as numbers are */
+    /* A password of digits stays as it was written. If the parameter refuses that text, try the
+     * number in its normal form. */
     return (p->text >= 0 &&
                settings_take(r->settings, id, e->written, r->source, where, r->error)) ||
         settings_take(
@@ -347,9 +349,9 @@ take_yaml(const struct reading *r, const struct conf_entry *e, int id, const cha
         r->error, "%s: there is no setting '%s'; kvstash.conf(5) lists all", where, key);
 }
 
-/* What protects the data is never passed over. */
+/* A lenient reading skips a wrong entry, but never one that protects the data. */
 static bool
-pass_over(const struct reading *r, int id)
+skip_if_lenient(const struct reading *r, int id)
 {
     struct settings *s = r->settings;
     if (!s->patient || (id >= 0 && (params[id].flags & PARAM_VITAL)))
@@ -371,7 +373,7 @@ take_entry(void *arg, const struct conf_entry *e)
         snprintf(where, sizeof where, "--%s", e->name);
     int id = param_find(e->name, strlen(e->name));
     if (r->syntax == SYNTAX_YAML)
-        return take_yaml(r, e, id, where) || pass_over(r, id);
+        return take_yaml(r, e, id, where) || skip_if_lenient(r, id);
     const struct directive *d = id < 0 && r->syntax == SYNTAX_REDIS
         ? directive_find(e->name, strlen(e->name))
         : NULL;
@@ -381,10 +383,10 @@ take_entry(void *arg, const struct conf_entry *e)
         ? take_param(r, e, id, where)
         : settings_fail(r->error, "%s: there is no parameter '%s'; kvstash.conf(5) lists all",
               where, e->name);
-    return ok || pass_over(r, id);
+    return ok || skip_if_lenient(r, id);
 }
 
-/* Entries of a text on top of what is there. */
+/* Applies the entries of a text on top of the current settings. */
 static bool
 read_text(struct reading *r, const char *text, size_t n, const char *path, bool redis)
 {
@@ -400,9 +402,9 @@ read_text(struct reading *r, const char *text, size_t n, const char *path, bool 
     return ok || !wrong[0] ? ok : settings_fail(r->error, "%s", wrong);
 }
 
-/* What standard input had: a reload finds nothing more there. */
+/* Keeps a copy of standard input, because a reload cannot read it again. */
 static char *
-load(const char *path, size_t *n, char *error)
+load_config_text(const char *path, size_t *n, char *error)
 {
     static char *input;
     static size_t length;
@@ -418,7 +420,7 @@ static bool
 read_path(struct reading *r, const char *path, bool redis)
 {
     size_t n;
-    char *text = load(path, &n, r->error);
+    char *text = load_config_text(path, &n, r->error);
     if (!text)
         return false;
     redis = redis || (conf_is_redis(text, n) && !conf_is_yaml(path, text, n));

@@ -1,4 +1,4 @@
-/* settings_image.c - the two variables that the container image sets besides its defaults.
+/* settings_image.c - handles the two variables that the container image sets besides its defaults.
  *
  * KVSTASH_FORMER_DIR is where images up to 0.5.0 kept the data, whatever the configuration file
  * said. KVSTASH_EXTRA_PORT is a second port for a server whose port nobody has chosen.

@@ -1,18 +1,19 @@
-/* tbl_foreign.h - names that redis.conf and valkey.conf have since Redis 7.0, and what becomes of them here; included by
- * directives.c with these defined:
+/* tbl_foreign.h - the table of names that redis.conf and valkey.conf have gained since Redis 7.0,
+ * and how this server treats them. directives.c includes it with this macro defined:
  *
  *     FOREIGN(name, since, kind, usual, text)
  *
- * usual: the value with which a line asks for nothing, so that nothing is said of it; NULL: there is none.
- * text: of SAME the parameter that it is here; of IDLE why it has no effect; of UNSUPPORTED what would go wrong, and what to do.
- * Those that tools also read and set by CONFIG are parameters instead (runtime/config/tbl_params.h).
- * A name may end with '*'. Facts: CONFIG GET of the servers named; for Redis 8.10 and later
- * and for Valkey 9.2, their release notes and pull requests.
+ * usual: the value that needs no feature, so that the log does not mention it; NULL: there is none.
+ * text: for SAME, our parameter; for IDLE, why it has no effect; for UNSUPPORTED, what would go
+ * wrong, and what to do. Names that tools also read and set by CONFIG are parameters instead
+ * (runtime/config/tbl_params.h). A name may end with '*'. Sources: CONFIG GET of the servers named;
+ * for Redis 8.10 and later and for Valkey 9.2, their release notes and pull requests.
  */
 
 /* ---- other names for parameters ---------------------------------------------------------------------------------------- */
 
-/* ---- what would open the server or lose data if it were passed over ---------------------------------------------------- */
+/* ---- refused, because ignoring them would open the server or lose data
+ * ------------------------- */
 
 FOREIGN("preload-file", "Redis 8.10", UNSUPPORTED, "",
     "the server would start without these data: remove the setting, and start once with "

@@ -1,9 +1,9 @@
-/* tls_files.c - files of TLS (see tls_files.h).
+/* tls_files.c - see tls_files.h.
  *
- * Of a directory of authorities only the files are taken that OpenSSL itself would find there, by
- * the hash of their subject: who is trusted does not depend on who reads. A file that is no regular
- * one is refused, because the master must not wait for a pipe; and one that changes while it is read,
- * because who writes it is not done.
+ * From a directory of authorities the master reads only the files that OpenSSL itself would find
+ * there, by the hash of their subject, so both trust the same authorities. It refuses a file that
+ * is not regular, because it must not wait for a pipe. It also refuses a file that changes during
+ * the read, because its writer has not finished.
  */
 #include "master/settings/tls_files.h"
 
@@ -31,12 +31,13 @@ text_of(const struct config_sh *c, enum param_id id)
     return c->text[params[id].text];
 }
 
-/* "tls-key-file '/etc/x.key' " and what is wrong with it. */
-static bool fail(struct tls_trouble *t, const struct config_sh *c, enum param_id id,
+/* Writes a text such as "tls-key-file '/etc/x.key' ", followed by the problem. Returns false. */
+static bool set_trouble(struct tls_trouble *t, const struct config_sh *c, enum param_id id,
     const char *format, ...) __attribute__((format(printf, 4, 5)));
 
 static bool
-fail(struct tls_trouble *t, const struct config_sh *c, enum param_id id, const char *format, ...)
+set_trouble(
+    struct tls_trouble *t, const struct config_sh *c, enum param_id id, const char *format, ...)
 {
     va_list ap;
     int n = snprintf(t->text, sizeof t->text, "%s '%.900s' ", params[id].name,
@@ -52,7 +53,7 @@ fail(struct tls_trouble *t, const struct config_sh *c, enum param_id id, const c
 
 /* Has nobody written to it since? */
 static bool
-is_as_before(int fd, const struct stat *before)
+is_file_unchanged(int fd, const struct stat *before)
 {
     struct stat now;
     return fstat(fd, &now) == 0 && now.st_size == before->st_size &&
@@ -60,7 +61,7 @@ is_as_before(int fd, const struct stat *before)
         now.st_mtim.tv_nsec == before->st_mtim.tv_nsec;
 }
 
-/* Adds a file's bytes. Returns why it cannot; NULL: it has. */
+/* Appends a file's bytes. Returns NULL, or the reason for a failure. */
 static const char *
 add_file(struct buf *to, const char *path)
 {
@@ -81,7 +82,7 @@ add_file(struct buf *to, const char *path)
             break;
         to->len += (size_t)n;
     }
-    if (!why && !is_as_before(fd, &st))
+    if (!why && !is_file_unchanged(fd, &st))
         why = "it is still being written: try again";
     if (fd >= 0)
         close(fd);
@@ -96,7 +97,8 @@ read_file(struct buf *to, const struct config_sh *c, enum param_id id, struct tl
         return true;
     const char *why = add_file(to, path);
     return !why ||
-        fail(t, c, id, "cannot be read by the server (user %u): %s", (unsigned)geteuid(), why);
+        set_trouble(
+            t, c, id, "cannot be read by the server (user %u): %s", (unsigned)geteuid(), why);
 }
 
 static int
@@ -118,14 +120,14 @@ read_directory(struct buf *to, const struct config_sh *c, struct tls_trouble *t)
         return true;
     int n = scandir(dir, &found, is_hashed, alphasort);
     if (n < 0)
-        return fail(t, c, PARAM_TLS_CA_CERT_DIR, "cannot be read by the server (user %u): %s",
-            (unsigned)geteuid(), strerror(errno));
+        return set_trouble(t, c, PARAM_TLS_CA_CERT_DIR,
+            "cannot be read by the server (user %u): %s", (unsigned)geteuid(), strerror(errno));
     int added = 0;
     for (int i = 0; i < n; i++) {
         snprintf(path, sizeof path, "%s/%s", dir, found[i]->d_name);
-        /* OpenSSL too passes over the link of a certificate that was removed. */
+        /* OpenSSL too skips the link of a certificate that was removed. */
         if (!why && (access(path, F_OK) == 0 || errno != ENOENT)) {
-            buf_append_str(to, "\n"); /* the file before may lack its last one */
+            buf_append_str(to, "\n"); /* the previous file may lack its last newline */
             why = add_file(to, path);
             added++;
         }
@@ -133,15 +135,16 @@ read_directory(struct buf *to, const struct config_sh *c, struct tls_trouble *t)
     }
     free(found);
     if (why)
-        return fail(t, c, PARAM_TLS_CA_CERT_DIR, "has a certificate that cannot be read: %s", why);
+        return set_trouble(
+            t, c, PARAM_TLS_CA_CERT_DIR, "has a certificate that cannot be read: %s", why);
     return added > 0 ||
-        fail(t, c, PARAM_TLS_CA_CERT_DIR,
+        set_trouble(t, c, PARAM_TLS_CA_CERT_DIR,
             "has no certificates with hashed file names: run openssl rehash on it");
 }
 
 /* ---- the material ---------------------------------------------------------------------------- */
 
-/* A buffer's bytes as the next part; they may be secret. */
+/* Adds a buffer's bytes as the next part, and wipes the buffer, because they may be secret. */
 static bool
 add_part(struct tls_material *m, struct buf *b, const struct config_sh *c, enum param_id id,
     struct tls_trouble *t)
@@ -150,7 +153,7 @@ add_part(struct tls_material *m, struct buf *b, const struct config_sh *c, enum 
     if (b->cap)
         OPENSSL_cleanse(b->data, b->cap);
     buf_destroy(b);
-    return ok || fail(t, c, id, "is too large in combination with the other TLS files");
+    return ok || set_trouble(t, c, id, "is too large in combination with the other TLS files");
 }
 
 static bool
@@ -180,12 +183,12 @@ static bool
 add_text(struct tls_material *m, const struct config_sh *c, enum param_id id, struct tls_trouble *t)
 {
     return tls_material_add(m, text_of(c, id), strlen(text_of(c, id))) ||
-        fail(t, c, id, "is too long");
+        set_trouble(t, c, id, "is too long");
 }
 
 /* In the order of enum tls_part. */
 static bool
-collect(struct tls_material *m, const struct config_sh *c, struct tls_trouble *t)
+collect_material(struct tls_material *m, const struct config_sh *c, struct tls_trouble *t)
 {
     static const enum tls_clients clients[] = {
         TLS_CLIENTS_UNKNOWN, TLS_CLIENTS_PROVE, TLS_CLIENTS_MAY_PROVE}; /* no, yes, optional */
@@ -206,9 +209,9 @@ collect(struct tls_material *m, const struct config_sh *c, struct tls_trouble *t
 
 /* ---- checks ---------------------------------------------------------------------------------- */
 
-/* Is everything named that a server cannot do without? */
+/* Do the parameters name all files that a server needs? */
 static bool
-has_names(const struct config_sh *c, struct tls_trouble *t)
+has_required_files(const struct config_sh *c, struct tls_trouble *t)
 {
     int by = tls_spoken_by(c);
     const char *before = by == PARAM_TLS_PORT ? "there is a " : "";
@@ -216,25 +219,25 @@ has_names(const struct config_sh *c, struct tls_trouble *t)
     for (unsigned i = 0; i < 2; i++) {
         enum param_id id = i == 0 ? PARAM_TLS_CERT_FILE : PARAM_TLS_KEY_FILE;
         if (!text_of(c, id)[0])
-            return fail(t, c, id, "is empty: it is required because %s%s%s", before,
+            return set_trouble(t, c, id, "is empty: it is required because %s%s%s", before,
                 params[by].name, behind);
     }
     if (text_of(c, PARAM_TLS_CA_CERT_FILE)[0] || text_of(c, PARAM_TLS_CA_CERT_DIR)[0])
         return true;
     if (config_value(c, PARAM_TLS_AUTH_CLIENTS))
-        return fail(t, c, PARAM_TLS_CA_CERT_FILE,
+        return set_trouble(t, c, PARAM_TLS_CA_CERT_FILE,
             "is empty, and so is tls-ca-cert-dir: set one to verify client certificates, or set "
             "tls-auth-clients to no");
     return !config_value(c, PARAM_TLS_REPLICATION) ||
-        fail(t, c, PARAM_TLS_CA_CERT_FILE,
+        set_trouble(t, c, PARAM_TLS_CA_CERT_FILE,
             "is empty, and so is tls-ca-cert-dir: set one to verify the primary's certificate, "
             "since tls-replication is yes");
 }
 
-/* Of what is sent along clients take what they need (RFC 8446 4.4.2): an old root that has signed a
- * newer one may have ended long ago. */
+/* Clients use only those certificates of the chain that they need (RFC 8446 4.4.2): an old root
+ * that has signed a newer one may have expired long ago. */
 static struct tls_ends
-ends_of(SSL_CTX *ctx)
+expiry_times(SSL_CTX *ctx)
 {
     STACK_OF(X509) *chain = NULL;
     struct tls_ends ends = {.own = tls_certificate_end(SSL_CTX_get0_certificate(ctx))};
@@ -262,7 +265,7 @@ static const enum param_id part_params[TLS_PARTS] = {[TLS_CERT] = PARAM_TLS_CERT
 bool
 tls_files_collect(struct tls_material *m, const struct config_sh *c, struct tls_trouble *trouble)
 {
-    return has_names(c, trouble) && collect(m, c, trouble);
+    return has_required_files(c, trouble) && collect_material(m, c, trouble);
 }
 
 static bool
@@ -276,15 +279,15 @@ check_material(const struct tls_material *m, const struct config_sh *c,
     SSL_CTX *client = ctx ? tls_context_make_client(m, &fault) : NULL;
     bool good = client && tls_check(ctx, m, in_force, &fault);
     if (good)
-        *ends = ends_of(ctx);
+        *ends = expiry_times(ctx);
     SSL_CTX_free(ctx);
     SSL_CTX_free(client);
     if (!good)
-        return fail(trouble, c, part_params[fault.part], "%s", fault.why);
+        return set_trouble(trouble, c, part_params[fault.part], "%s", fault.why);
     if (ends->own > time(NULL))
         return true;
     strftime(day, sizeof day, "%Y-%m-%d %H:%M:%S", gmtime_r(&ends->own, &tm));
-    return fail(
+    return set_trouble(
         trouble, c, PARAM_TLS_CERT_FILE, "has a certificate that expired on %s UTC: renew it", day);
 }
 
@@ -301,6 +304,6 @@ tls_files_check_renewal(const struct tls_material *m, const struct config_sh *c,
 {
     struct tls_fault fault;
     if (!tls_check_renewal(m, in_force, &fault))
-        return fail(trouble, c, part_params[fault.part], "%s", fault.why);
+        return set_trouble(trouble, c, part_params[fault.part], "%s", fault.why);
     return check_material(m, c, in_force, ends, trouble);
 }

@@ -1,4 +1,4 @@
-/* tls_files.h - what the tls- parameters name, read and looked at.
+/* tls_files.h - reads and checks the files that the tls- parameters name.
  *
  * Process: master, which alone may open files. Locks: none. Fails: returned, as one sentence that
  * names parameter, file and reason.
@@ -18,14 +18,14 @@ struct tls_trouble {
     char text[TLS_SENTENCE_MAX];
 };
 
-/* When certificates end. */
+/* When certificates expire. */
 struct tls_ends {
-    time_t own;    /* the server's; behind it clients refuse it */
-    time_t others; /* the first of those that it sends along, which clients may not need */
+    time_t own;    /* the server's; after that clients refuse it */
+    time_t others; /* the earliest of its chain, which clients may not need */
 };
 
-/* Reads all, and makes a context of it to see that it can be used. in_force: what it would take the
- * place of; NULL: nothing. False with the trouble. */
+/* Reads all files, and builds a context from them to check that they are usable. in_force: the
+ * material that they would replace; NULL: none. False: `trouble` has the reason. */
 bool tls_files_read(struct tls_material *m, const struct config_sh *c,
     const struct tls_material *in_force, struct tls_ends *ends, struct tls_trouble *trouble);
 

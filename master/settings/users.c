@@ -71,24 +71,25 @@ users_look(const char *path, struct buf *text)
     free(plain);
 }
 
-/* Nobody knows what a mistake of this version's was to forbid. */
+/* This version cannot know what a rule that it does not understand was meant to forbid. */
 static void
-tell_partial(const char *mistakes, size_t n)
+note_disabled_users(const char *mistakes, size_t n)
 {
     snprintf(doubt, sizeof doubt,
         "users whose rules only the new binary supports are disabled: %.*s", (int)n, mistakes);
 }
 
-/* This program comes back, and another version may have written the file. Where that says nothing of the
- * default user that this one understands, he is not to be whom everybody is without a file. */
+/* After a rollback, another version may have written the file. If the file has mistakes and no
+ * default user that this version understands, that user is disabled instead of open to
+ * everybody. */
 static bool
-take_known(struct acl_file *f, const struct buf *text, const char *path, bool channels)
+take_known_users(struct acl_file *f, const struct buf *text, const char *path, bool channels)
 {
     acl_file_read_known(f, buf_head(text), buf_pending(text), path, channels);
     if (buf_failed(&f->errors))
         return false;
     if (buf_pending(&f->errors) > 0)
-        tell_partial(buf_head(&f->errors), buf_pending(&f->errors));
+        note_disabled_users(buf_head(&f->errors), buf_pending(&f->errors));
     if (buf_pending(&f->errors) == 0 || acl_file_find(f, ACL_DEFAULT, strlen(ACL_DEFAULT)))
         return true;
     struct acl_user *nobody = acl_user_new(ACL_DEFAULT, strlen(ACL_DEFAULT), channels);
@@ -96,7 +97,7 @@ take_known(struct acl_file *f, const struct buf *text, const char *path, bool ch
 }
 
 static bool
-take_file(const struct settings *s, bool channels, char error[SETTINGS_ERROR_MAX])
+take_aclfile(const struct settings *s, bool channels, char error[SETTINGS_ERROR_MAX])
 {
     char path[USERS_PATH_MAX];
     struct acl_file f;
@@ -107,7 +108,7 @@ take_file(const struct settings *s, bool channels, char error[SETTINGS_ERROR_MAX
     if (why == 0)
         users_look(path, &text);
     bool ok = why == 0 &&
-        (s->patient ? take_known(&f, &text, path, channels)
+        (s->patient ? take_known_users(&f, &text, path, channels)
                     : acl_file_read(&f, buf_head(&text), buf_pending(&text), path, channels));
     if (why)
         settings_fail(
@@ -132,8 +133,8 @@ is_secret(const struct acl_rule *r)
 }
 
 static bool
-apply(struct acl_user *u, const char *where, const struct acl_rule *rules, int n, bool channels,
-    char error[SETTINGS_ERROR_MAX])
+apply_rules(struct acl_user *u, const char *where, const struct acl_rule *rules, int n,
+    bool channels, char error[SETTINGS_ERROR_MAX])
 {
     for (int i = 0; i < n; i++) {
         enum acl_wrong wrong = acl_rules_apply(u, rules[i].text, rules[i].len, channels);
@@ -144,7 +145,7 @@ apply(struct acl_user *u, const char *where, const struct acl_rule *rules, int n
     return true;
 }
 
-/* The text loses its blanks' places: it is a copy. patient: as take_known. */
+/* Splits the text in place, so pass a copy. patient: as for take_known_users. */
 static bool
 take_line(
     const char *where, char *text, bool channels, bool patient, char error[SETTINGS_ERROR_MAX])
@@ -166,9 +167,9 @@ take_line(
     if (!ok)
         settings_fail(error, "%s: user %s: %s", where, name,
             n == -1 ? "a parenthesis is not closed" : "no memory");
-    ok = ok && apply(u, where, rules, n, channels, error);
+    ok = ok && apply_rules(u, where, rules, n, channels, error);
     if (!ok && u && patient) {
-        tell_partial(error, strlen(error));
+        note_disabled_users(error, strlen(error));
         acl_rules_apply(u, "reset", strlen("reset"), channels);
         ok = true;
     }
@@ -233,14 +234,14 @@ users_begin(const struct settings *s, bool all_channels, char error[SETTINGS_ERR
     const char *password = settings_text(s, PARAM_REQUIREPASS);
     bool file = settings_text(s, PARAM_ACLFILE)[0] != '\0';
     char hash[ACL_HASH_DIGITS];
-    acl_hash("", 0, hash); /* OpenSSL reads its configuration at first, which a worker may not do */
+    acl_hash("", 0, hash); /* OpenSSL's first call reads its configuration; a worker may not */
     acl_start_clear();
     if (file && s->users_len > 0)
         return settings_fail(error,
             "%s: aclfile and `user` lines (%s) cannot be combined: move all users into the file, "
             "or remove aclfile",
             s->where[PARAM_ACLFILE], s->users);
-    if (file ? !take_file(s, all_channels, error) : !take_lines(s, all_channels, error))
+    if (file ? !take_aclfile(s, all_channels, error) : !take_lines(s, all_channels, error))
         return false;
     if (!carried_users_compare())
         return settings_fail(error, "no memory for the users");

@@ -1,8 +1,8 @@
-/* users.h - the users that the configuration names (acl/acl_start.h): lines `user` of a
- * redis.conf, or the file aclfile, and requirepass.
+/* users.h - reads the configured users (acl/acl_start.h): from the `user` lines of a redis.conf or
+ * from the aclfile, and from requirepass.
  *
- * The default user's password is what his line says. requirepass counts if he has no line, if that
- * says nopass, and if it was given for this start, by the environment or the command line.
+ * The default user's line sets its password. requirepass counts if that user has no line, if the
+ * line says nopass, or if the environment or the command line has set requirepass for this start.
  *
  * Process: master, before it forks. Fails: a sentence that says what is wrong and where.
  */
@@ -21,7 +21,7 @@ bool users_begin(const struct settings *s, bool all_channels, char error[SETTING
 bool users_are_open(void);
 /* May new users use all channels? */
 bool users_all_channels(const struct settings *s);
-/* Where a user stands a second time, NULL: none does. */
+/* Where a user is defined a second time; NULL: none is. */
 const char *users_repeated(const struct settings *s);
 /* Turns an aclfile's text into UTF-8, which a sealed worker cannot do. Damaged UTF-16 stays, so its
  * lines are refused. users_doubt then has a sentence for the log about the encoding, or "". */

@@ -26,7 +26,7 @@ condemned_is_reason(const struct boot_choice *c, const struct boot_facts *f)
     return if_sound.what == BOOT_ATTACH;
 }
 
-/* Has the salvaged file all data, and can it be read? Fills in its path. */
+/* Does the salvaged file have all data, and can it be read? Fills in its path. */
 static bool
 is_usable(const struct condemned *k, const char *dir, char path[LOADING_PATH_MAX])
 {
@@ -84,7 +84,7 @@ condemned_start(struct condemned *k, struct boot_choice *c, struct survey *files
     /* a cache that never saves must not find a snapshot at later starts */
     const bool is_snapshot = usable && !appendonly && (has_save_points || files->rdb.there) &&
         make_snapshot(k, names->dir, names->dbfilename);
-    if (!is_snapshot) /* also for a start that ends before it has loaded the file */
+    if (!is_snapshot) /* also for a start that fails before it has loaded the file */
         loss_note_write(names->dir, k->name, &k->saved);
     if (!usable)
         return false;

@@ -20,14 +20,14 @@
 
 #define WAIT_MS 5000
 #define STEP_MS 10
-#define QUIET_MS 100 /* nobody needs to hear of so short a wait */
+#define QUIET_MS 100 /* a shorter wait is not logged */
 
-#define UNNAMED "unnamed\n" /* in the lock file, behind the process's number */
+#define UNNAMED "unnamed\n" /* in the lock file, after the process ID */
 
 static bool made;
 
 __attribute__((format(printf, 2, 3))) static bool
-fail(struct shm_error *e, const char *format, ...)
+set_error(struct shm_error *e, const char *format, ...)
 {
     va_list ap;
     va_start(ap, format);
@@ -55,7 +55,7 @@ data_dir_was_made(void)
 bool
 data_dir_lock(int fd, const char *path)
 {
-    if (handover_lock(fd)) /* it has the lock, unless the file system has none */
+    if (handover_lock(fd)) /* fd holds the lock, unless the file system has none */
         return flock(fd, LOCK_EX | LOCK_NB) == 0 || !fd_has_no_locks(errno);
     for (int waited = 0; flock(fd, LOCK_EX | LOCK_NB) != 0; waited += STEP_MS) {
         if (errno != EWOULDBLOCK || waited >= WAIT_MS)
@@ -68,17 +68,18 @@ data_dir_lock(int fd, const char *path)
     return true;
 }
 
-/* Is it the directory that lets nobody write? */
+/* Does this errno mean that the directory is not writable? */
 static bool
 is_unwritable(int error)
 {
     return error == EROFS || error == EACCES || error == EPERM;
 }
 
-/* Another server has it. Redis lets two of them share a directory if their snapshots have different
- * names; here each needs its own, so the words say which and what is to go there. */
+/* Another server holds the lock. Redis lets two of them share a directory if their snapshots have
+ * different names; here each needs its own, so the message proposes one, and names the file to move
+ * there. */
 static bool
-fail_taken(const struct data_dir_wish *w, int lock_fd, struct shm_error *e)
+fail_in_use(const struct data_dir_wish *w, int lock_fd, struct shm_error *e)
 {
     char pid[32] = "", own[300], snapshot[600] = "";
     struct stat st;
@@ -87,7 +88,7 @@ fail_taken(const struct data_dir_wish *w, int lock_fd, struct shm_error *e)
     snprintf(own, sizeof own, "%.280s/%u", w->dir, w->port);
     snprintf(snapshot, sizeof snapshot, "%.280s/%.255s", w->dir, w->dbfilename);
     bool has = strcmp(w->dbfilename, "dump.rdb") != 0 && stat(snapshot, &st) == 0;
-    return fail(e,
+    return set_error(e,
         "the data directory %.100s is in use by a running server (process %s); stop it, or choose "
         "another directory with --dir: each server needs its own, so set 'dir %.100s' for this "
         "one%s%.60s%s",
@@ -102,10 +103,10 @@ lock_directory(const struct data_dir_wish *w, int fd, const char *path, struct s
     if (data_dir_lock(fd, path))
         return true;
     if (errno == EWOULDBLOCK)
-        return fail_taken(w, fd, e);
+        return fail_in_use(w, fd, e);
     if (!fd_has_no_locks(errno))
-        return fail(e, "cannot lock %.200s: %s; check the disk, or choose another with --dir", path,
-            strerror(errno));
+        return set_error(e, "cannot lock %.200s: %s; check the disk, or choose another with --dir",
+            path, strerror(errno));
     fallback_use(FALLBACK_DIRECTORY_LOCK, "%s", strerror(errno));
     return true;
 }
@@ -118,7 +119,7 @@ take_without_file(const struct data_dir_wish *w, int *lock_fd, struct shm_error 
         strerror(errno));
     *lock_fd = open(w->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (*lock_fd < 0)
-        return fail(e, "cannot open the data directory %.200s: %s", w->dir, strerror(errno));
+        return set_error(e, "cannot open the data directory %.200s: %s", w->dir, strerror(errno));
     return true;
 }
 
@@ -142,14 +143,14 @@ would_lock_out(const char *dir, uid_t owner)
     return differs;
 }
 
-/* Takes the file's lock, and writes into it who has that. */
+/* Takes the file's lock, and writes this process's ID into the file. */
 static bool
-take(const struct data_dir_wish *w, int fd, const char *path, struct shm_error *e)
+take_lock_file(const struct data_dir_wish *w, int fd, const char *path, struct shm_error *e)
 {
     char pid[32];
     struct stat st;
     if (fstat(fd, &st) == 0 && would_lock_out(w->dir, st.st_uid))
-        return fail(e,
+        return set_error(e,
             "the data directory %.200s belongs to another user (%u owns its lock file); start the "
             "server as that user, or save and shut down that user's server, then chown the "
             "directory and its files to user %u",
@@ -162,7 +163,7 @@ take(const struct data_dir_wish *w, int fd, const char *path, struct shm_error *
     if (!written && fd_is_disk_full(errno))
         log_warning("cannot write %s: %s; free disk space", path, strerror(errno));
     else if (!written)
-        return fail(e,
+        return set_error(e,
             "cannot write %.200s: %s; check the disk, or choose another directory with --dir", path,
             strerror(errno));
     return true;
@@ -174,8 +175,9 @@ data_dir_take(const struct data_dir_wish *w, int *lock_fd, struct shm_error *e)
     char path[PATH_MAX];
     *lock_fd = -1;
     if (!data_dir_make(w->dir) && !(w->may_lack && is_unwritable(errno)))
-        return fail(e, "cannot create the data directory %.200s: %s; choose another with --dir",
-            w->dir, strerror(errno));
+        return set_error(e,
+            "cannot create the data directory %.200s: %s; choose another with --dir", w->dir,
+            strerror(errno));
     snprintf(path, sizeof path, "%s/kvstash.lock", w->dir);
     int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0 && w->may_lack && is_unwritable(errno))
@@ -183,11 +185,11 @@ data_dir_take(const struct data_dir_wish *w, int *lock_fd, struct shm_error *e)
     if (fd < 0 && fd_is_disk_full(errno))
         return take_without_file(w, lock_fd, e);
     if (fd < 0)
-        return fail(e,
+        return set_error(e,
             "cannot open %.200s: %s; choose another directory with --dir, or give this one and its "
             "files to user %u (chown -R)",
             path, strerror(errno), (unsigned)geteuid());
-    if (!take(w, fd, path, e)) {
+    if (!take_lock_file(w, fd, path, e)) {
         close(fd);
         return false;
     }

@@ -1,4 +1,4 @@
-/* data_dir.h - the data directory: made if it is missing, and kept from other servers.
+/* data_dir.h - creates the data directory if it is missing, and locks it against other servers.
  *
  * The lock file (flock, inherited by all children) keeps every second server out as long as one process
  * of the first lives. Process: master. Fails: returned, with what to do.
@@ -19,8 +19,8 @@ struct data_dir_wish {
     const char *dir;
     const char *dbfilename;
     unsigned port;
-    /* Nothing is to be written there, so a directory in which nothing can be is good enough; then there
-     * is no lock, and the region's own one keeps others out. */
+    /* The server will write nothing there, so a read-only directory is good enough. Then there is
+     * no lock file, and the region's own lock keeps other servers out. */
     bool may_lack;
     bool unnamed; /* no setting names it */
 };
@@ -28,11 +28,11 @@ struct data_dir_wish {
  * little for a predecessor that is still dying. */
 bool data_dir_take(const struct data_dir_wish *w, int *lock_fd, struct shm_error *e);
 
-/* Did a server have it last though no setting had named it? */
+/* Did the last server use this directory although no setting named it? */
 bool data_dir_is_unnamed(const char *dir);
 
-/* Takes the lock of an open file that another server may have: a directory's, or a region's. path: for
- * the log. False with errno; EWOULDBLOCK: it still has it after some seconds. */
+/* Takes the lock of an open file that another server may hold: a directory's, or a region's. path:
+ * for the log. False with errno; EWOULDBLOCK: that server still holds it after some seconds. */
 bool data_dir_lock(int fd, const char *path);
 
 #endif

@@ -38,7 +38,7 @@ make_zombie(void)
     return pid;
 }
 
-/* How many further tasks there can be, up to `most`. */
+/* Counts how many further tasks can start, up to `most`. */
 static unsigned
 count_free_tasks(unsigned most)
 {

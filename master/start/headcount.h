@@ -1,10 +1,10 @@
-/* headcount.h - how many workers and loaders this machine can afford.
+/* headcount.h - chooses how many workers and loaders this machine can afford.
  *
  * A worker takes a core, but also memory of the region, descriptors and a process id. The default
  * follows the scarcest of these, so that data and limits that suit a small node suit a large one.
  *
- * Limits on processes are found by trying. They count other programs' processes too, and a container
- * cannot read the limit of its pod.
+ * The master finds limits on processes by trying to fork, because they count other programs'
+ * processes too, and a container cannot read the limit of its pod.
  *
  * Process: master. Locks: none. Fails: as each function says.
  */
@@ -15,9 +15,11 @@
 #include "runtime/server/heritage.h"
 
 /* The number that `workers 0` stands for. It stays the same for the life of this program, except
- * for the next two calls: a reload, a rewrite and an upgrade would take a change for an edit. */
+ * for the next two functions, because a reload, a rewrite and an upgrade would take a change for an
+ * edit. */
 unsigned headcount_default(const struct settings *s);
-/* If s has no number of its own, it gets this default of the program before; 0: that is unknown. */
+/* If s has no number of its own, it gets this default of the previous program; 0: that is
+ * unknown. */
 void headcount_inherit(struct settings *s, unsigned workers);
 /* At a start: finds out how many processes there can be, and lowers the default in s to that. */
 void headcount_fit_processes(struct settings *s);
@@ -26,9 +28,9 @@ void headcount_fit_processes(struct settings *s);
 bool headcount_check(const struct settings *s, const struct heritage *h, char *error);
 /* The most loaders that may run beside h's processes; at least 1. */
 unsigned headcount_loaders(const struct settings *s, const struct heritage *h);
-/* The server starts with s. Notes the fallback, if a limit has lowered the default. */
+/* Call it when the server starts with s. Notes the fallback, if a limit has lowered the default. */
 void headcount_begin(const struct settings *s);
-/* These parameters are in force. A number that somebody has set ends that fallback. */
+/* Call it when these parameters are in force. A number that somebody has set ends that fallback. */
 void headcount_follow(const struct config_sh *live);
 /* Why the number of workers cannot change like this, in CONFIG SET's words; NULL: it can. */
 const char *headcount_refusal(unsigned now, unsigned wanted);

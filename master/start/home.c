@@ -16,31 +16,31 @@
 #define MOUNTED 1u /* in a mark: a file system is mounted there */
 #define NOT_TO_BE_SEEN UINT64_MAX
 
-struct step {
+struct path_step {
     uint64_t inode, device;
     uint32_t mark;
 };
 
 /* above: the device of the directory that it lies in. */
-static struct step
-look_at(int dir, const char *name, uint64_t above)
+static struct path_step
+stat_step(int dir, const char *name, uint64_t above)
 {
     struct statx st;
     if (statx(dir, name, 0, STATX_INO | STATX_TYPE | STATX_BTIME, &st) != 0)
         return errno == ENOENT || errno == ENOTDIR
-            ? (struct step){0}
-            : (struct step){.inode = NOT_TO_BE_SEEN, .mark = MOUNTED};
+            ? (struct path_step){0}
+            : (struct path_step){.inode = NOT_TO_BE_SEEN, .mark = MOUNTED};
     const uint64_t who[] = {makedev(st.stx_dev_major, st.stx_dev_minor), st.stx_ino,
         (uint64_t)st.stx_btime.tv_sec, st.stx_btime.tv_nsec};
     bool mounted = (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) || who[0] != above;
     uint32_t mark = (uint32_t)XXH3_64bits(who, sizeof who) & ~MOUNTED;
-    return (struct step){
+    return (struct path_step){
         .inode = st.stx_ino, .device = who[0], .mark = mark | (mounted ? MOUNTED : 0)};
 }
 
-/* The path's first directories, so many of them: 1 is "/". */
+/* Copies the path's first `steps` directories: 1 gives "/". */
 static void
-cut_path(char to[PATH_MAX], const char *path, unsigned steps)
+path_prefix(char to[PATH_MAX], const char *path, unsigned steps)
 {
     snprintf(to, PATH_MAX, "%s", path);
     char *end = to;
@@ -51,7 +51,7 @@ cut_path(char to[PATH_MAX], const char *path, unsigned steps)
 }
 
 static unsigned
-steps_of(const char *path)
+count_steps(const char *path)
 {
     unsigned n = 1;
     for (const char *p = path; *p; p++)
@@ -59,16 +59,16 @@ steps_of(const char *path)
     return n;
 }
 
-/* The directories on the way. */
+/* Records each directory along the path. */
 static void
-walk(struct shm_home_sh *h)
+record_steps(struct shm_home_sh *h)
 {
     char path[PATH_MAX];
     uint64_t device = 0;
-    unsigned steps = steps_of(h->dir);
+    unsigned steps = count_steps(h->dir);
     for (unsigned i = 0; i < steps; i++) {
-        cut_path(path, h->dir, i + 1);
-        const struct step s = look_at(AT_FDCWD, path, device);
+        path_prefix(path, h->dir, i + 1);
+        const struct path_step s = stat_step(AT_FDCWD, path, device);
         h->inode[i] = s.inode;
         h->mark[i] = s.mark;
         device = s.device;
@@ -77,9 +77,10 @@ walk(struct shm_home_sh *h)
     }
 }
 
-/* 0: the machine's own, or it cannot be told. The kernel shows one of the two settings there alone. */
+/* Identifies the network namespace; 0: it is the host's, or unclear. The kernel shows the second
+ * setting only in the host's namespace. */
 static uint64_t
-own_network(void)
+network_namespace(void)
 {
     struct stat st;
     bool own = access("/proc/sys/net/core/somaxconn", F_OK) == 0 &&
@@ -91,26 +92,26 @@ void
 home_describe(struct shm_home_sh *h, const char *dir, unsigned port)
 {
     memset(h, 0, sizeof *h);
-    if (dir[0] != '/' || strlen(dir) >= sizeof h->dir || steps_of(dir) > SHM_HOME_STEPS)
+    if (dir[0] != '/' || strlen(dir) >= sizeof h->dir || count_steps(dir) > SHM_HOME_STEPS)
         return;
     snprintf(h->dir, sizeof h->dir, "%s", dir);
     gethostname(h->host, sizeof h->host - 1);
     h->port = port;
-    h->network = own_network();
-    walk(h);
+    h->network = network_namespace();
+    record_steps(h);
 }
 
 bool
 home_is_sound(const struct shm_home_sh *h)
 {
     return memchr(h->dir, '\0', sizeof h->dir) && memchr(h->host, '\0', sizeof h->host) &&
-        (!h->dir[0] || h->dir[0] == '/') && steps_of(h->dir) <= SHM_HOME_STEPS;
+        (!h->dir[0] || h->dir[0] == '/') && count_steps(h->dir) <= SHM_HOME_STEPS;
 }
 
 enum home_state
 home_compare(const struct shm_home_sh *then, const struct shm_home_sh *now, unsigned *step)
 {
-    unsigned steps = steps_of(then->dir);
+    unsigned steps = count_steps(then->dir);
     if (!then->dir[0])
         return HOME_UNSEEN;
     for (*step = 0; *step < steps; ++*step) {
@@ -124,14 +125,15 @@ home_compare(const struct shm_home_sh *then, const struct shm_home_sh *now, unsi
     return HOME_THERE;
 }
 
-/* Does the directory of that step lie beside its old name, under another one? Also if nobody may look. */
+/* Does that step's directory still lie in its parent, under another name? True also if the parent
+ * cannot be read. */
 static bool
 was_renamed(const struct shm_home_sh *then, const struct shm_home_sh *now, unsigned step)
 {
     char path[PATH_MAX];
     struct dirent *e;
     bool found = false;
-    cut_path(path, then->dir, step);
+    path_prefix(path, then->dir, step);
     DIR *d = opendir(path);
     if (!d)
         return true;
@@ -139,7 +141,7 @@ was_renamed(const struct shm_home_sh *then, const struct shm_home_sh *now, unsig
     uint64_t device = fstat(dirfd(d), &st) == 0 ? st.st_dev : 0;
     while (!found && (e = readdir(d)))
         found = e->d_ino == then->inode[step] && e->d_ino != now->inode[step] &&
-            look_at(dirfd(d), e->d_name, device).mark == then->mark[step];
+            stat_step(dirfd(d), e->d_name, device).mark == then->mark[step];
     closedir(d);
     return found;
 }
@@ -157,7 +159,7 @@ home_look(const struct shm_home_sh *then)
 bool
 home_is_same(const struct shm_home_sh *a, const struct shm_home_sh *b)
 {
-    unsigned last_a = steps_of(a->dir) - 1, last_b = steps_of(b->dir) - 1;
+    unsigned last_a = count_steps(a->dir) - 1, last_b = count_steps(b->dir) - 1;
     if (!a->dir[0] || !b->dir[0])
         return false;
     return strcmp(a->dir, b->dir) == 0 ||

@@ -1,4 +1,5 @@
-/* loss_note.h - kvstash.salvaged: a file in the data directory has writes that the server lacks.
+/* loss_note.h - keeps the note kvstash.salvaged, which says that a file in the data directory has
+ * writes that the server lacks.
  *
  * The note is one line: the number of keys in that file, the number that the damaged region
  * counted, and the file's name. The server shows it (runtime/server/data_loss.h) until the file is
@@ -17,7 +18,7 @@ void loss_note_write(const char *dir, const char *name, const struct region_save
 /* Call it at each start, before the master has children. restores: the start loads a backup or the
  * salvaged file itself, and the note ends with that load, or with the base of a new log. */
 void loss_note_open(const char *dir, bool restores);
-/* Call it in each round of the master's loop, and when the children have ended. It asks the disk
+/* Call it in each round of the master's loop, and when the children have exited. It reads the disk
  * once a second, and only while there is a note. */
 void loss_note_look(const struct control_sh *c);
 

@@ -38,7 +38,7 @@ refuse_backup(struct member_backup *b, const char *format, ...)
 /* ---- the temporary server -------------------------------------------------------------------- */
 
 static void
-remove_work(const char *work)
+remove_work_dir(const char *work)
 {
     DIR *dir = opendir(work);
     if (!dir)
@@ -49,9 +49,9 @@ remove_work(const char *work)
     rmdir(work);
 }
 
-/* All else stays, so it reads the log as this server would. */
+/* All other settings stay, so the temporary server reads the log as this server would. */
 static void
-make_temporary(struct settings *s, const char *work)
+make_temporary_settings(struct settings *s, const char *work)
 {
     static const enum param_id zero[] = {PARAM_PORT, PARAM_TLS_PORT, PARAM_LEADER_PORT,
         PARAM_DAEMONIZE, PARAM_APPENDONLY, PARAM_REGION_KEEP, PARAM_TLS_REPLICATION,
@@ -81,7 +81,7 @@ has_saved(pid_t pid)
 }
 
 static enum member_backup_result
-convert(struct member_backup *b, struct settings *s)
+convert_to_snapshot(struct member_backup *b, struct settings *s)
 {
     char work[PARAM_TEXT_MAX], saved[2 * PARAM_TEXT_MAX];
     const char *dir = settings_text(s, PARAM_DIR);
@@ -89,17 +89,17 @@ convert(struct member_backup *b, struct settings *s)
         return refuse_backup(b, "--restore-from: the path of the data directory is too long");
     snprintf(saved, sizeof saved, "%s/%s", work, settings_text(s, PARAM_DBFILENAME));
     mkdir(dir, 0700); /* on a new disk; the temporary server reports a failure */
-    remove_work(work);
+    remove_work_dir(work);
     fflush(NULL);
     const pid_t pid = fork();
     if (pid == 0) {
         prctl(PR_SET_PDEATHSIG, SIGKILL);
-        make_temporary(s, work);
+        make_temporary_settings(s, work);
         return MEMBER_BACKUP_CONVERTS;
     }
     supervise_begin(settings_number(s, PARAM_SUPERVISED));
     const bool ok = pid > 0 && has_saved(pid) && rename(saved, b->staged) == 0;
-    remove_work(work);
+    remove_work_dir(work);
     if (!ok)
         return refuse_backup(b,
             "--restore-from: a temporary server could not turn the backup into a snapshot in %s; "
@@ -131,7 +131,7 @@ stage_snapshot(struct member_backup *b, struct settings *s, const char *path)
     if (!prove_whole(LOADING_RDB, path, why, sizeof why))
         return refuse_backup(b, "--restore-from: %s. Nothing is changed", why);
     const bool is_linked = linkat(AT_FDCWD, path, AT_FDCWD, b->staged, AT_SYMLINK_FOLLOW) == 0;
-    return is_linked ? MEMBER_BACKUP_READY : convert(b, s);
+    return is_linked ? MEMBER_BACKUP_READY : convert_to_snapshot(b, s);
 }
 
 static bool
@@ -141,9 +141,9 @@ has_skip_setting(const struct settings *s)
         settings_text(s, PARAM_RDB_SKIP_MODULES)[0];
 }
 
-/* Gathers the facts for backup_rule.h that need a look at files. */
+/* Gathers the facts for backup_rule.h that come from files. */
 static void
-look_at_files(struct backup_start *f, struct survey_file *named, const struct member_backup *b,
+gather_file_facts(struct backup_start *f, struct survey_file *named, const struct member_backup *b,
     const struct settings *s, const char *path)
 {
     static struct survey own;
@@ -171,7 +171,7 @@ look_at_files(struct backup_start *f, struct survey_file *named, const struct me
 }
 
 static enum member_backup_result
-stage(struct member_backup *b, struct settings *s, enum backup_staging staging,
+stage_backup(struct member_backup *b, struct settings *s, enum backup_staging staging,
     const struct survey_file *named)
 {
     const bool stays = staging == BACKUP_IN_PLACE || staging == BACKUP_TO_FILTER;
@@ -180,11 +180,13 @@ stage(struct member_backup *b, struct settings *s, enum backup_staging staging,
     b->found = named->file;
     if (staging == BACKUP_IN_PLACE || staging == BACKUP_STAGED)
         return MEMBER_BACKUP_READY;
-    return staging == BACKUP_TO_LINK ? stage_snapshot(b, s, named->path) : convert(b, s);
+    return staging == BACKUP_TO_LINK ? stage_snapshot(b, s, named->path)
+                                     : convert_to_snapshot(b, s);
 }
 
 static enum member_backup_result
-decide(struct member_backup *b, struct settings *s, const struct options *o, uint64_t argument)
+decide_backup(
+    struct member_backup *b, struct settings *s, const struct options *o, uint64_t argument)
 {
     static struct survey_file named;
     const char *dir = settings_text(s, PARAM_DIR);
@@ -193,9 +195,9 @@ decide(struct member_backup *b, struct settings *s, const struct options *o, uin
         .note = restored_read(dir),
         .is_member = true,
         .is_upgrade = handover_has_come()};
-    /* Clients wait during an upgrade, so it reads no file. A restore that is running goes on. */
+    /* Clients wait during an upgrade, so it reads no file. A restore that is running continues. */
     if (!start.is_upgrade)
-        look_at_files(&start, &named, b, s, o->restore_from);
+        gather_file_facts(&start, &named, b, s, o->restore_from);
     const struct backup_decision d = restored_decide(&start, &named);
     if (d.verdict == BACKUP_NO_NOTE) {
         restored_explain(b->why, sizeof b->why, dir, o->restore_from, start.note.error);
@@ -211,7 +213,7 @@ decide(struct member_backup *b, struct settings *s, const struct options *o, uin
     xassert(d.verdict == BACKUP_ASK_GROUP);
     b->order = d.order;
     b->is_awaited = d.is_awaited;
-    return stage(b, s, d.staging, &named);
+    return stage_backup(b, s, d.staging, &named);
 }
 
 enum member_backup_result
@@ -228,5 +230,5 @@ member_backup_prepare(struct member_backup *b, struct settings *settings, const 
                                                : restored_checksum_argument(o->restore_from);
     sibling_path(handover_program(), "kvstash-cli", b->tool, sizeof b->tool);
     snprintf(b->staged, sizeof b->staged, "%s/" MEMBER_BACKUP_PREFIX "%016" PRIx64, dir, argument);
-    return decide(b, settings, o, argument);
+    return decide_backup(b, settings, o, argument);
 }

@@ -1,9 +1,10 @@
-/* member_backup.h - before a voting member starts: what its --restore-from names, as a snapshot.
+/* member_backup.h - before a voting member starts, turns the backup that its --restore-from names
+ * into a snapshot.
  *
  * Such a member does not load the backup; member_restore.h has its group do that later. By then the
  * member's own files have changed. So a snapshot among these files gets a second name first. A
  * temporary server without ports turns an append-only file, or a file with values to skip, into a
- * snapshot of that name; it ends before the member takes any memory. The name has the argument's
+ * snapshot of that name; it exits before the member takes any memory. The name has the argument's
  * checksum, and the file stays until the argument is decided.
  *
  * Process: master, before it has any state but its settings. Locks: none. Crash: the next start

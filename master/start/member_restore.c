@@ -41,14 +41,14 @@ control_of(const struct member_restore *m)
 
 /* ---- the tool's process ---------------------------------------------------------------------- */
 
-struct words {
+struct tool_args {
     const char *all[WORDS_MAX];
     unsigned count;
 };
 
 /* Leaves out a flag whose value is empty. value NULL: the flag has none. */
 static void
-add_flag(struct words *w, const char *flag, const char *value)
+add_flag(struct tool_args *w, const char *flag, const char *value)
 {
     xassert(w->count + 2 < WORDS_MAX);
     if (value && !value[0])
@@ -67,9 +67,10 @@ set_secret(const char *variable, const char *value)
         unsetenv(variable);
 }
 
-/* For other members. The default user comes first, because masteruser often may only replicate. */
+/* Sets the tool's login at other members. The default user comes first, because masteruser often
+ * may only replicate. */
 static void
-add_login(struct words *w, const struct settings *s)
+add_login(struct tool_args *w, const struct settings *s)
 {
     const char *required = settings_text(s, PARAM_REQUIREPASS);
     const char *user = settings_text(s, PARAM_MASTERUSER);
@@ -95,7 +96,7 @@ set_own_login(const struct member_restore *m)
 }
 
 static void
-add_tls(struct words *w, const struct settings *s)
+add_tls(struct tool_args *w, const struct settings *s)
 {
     const bool own = settings_text(s, PARAM_TLS_CLIENT_CERT_FILE)[0];
     add_flag(w, "--tls", NULL);
@@ -110,11 +111,11 @@ add_tls(struct words *w, const struct settings *s)
 }
 
 static _Noreturn void
-become_tool(const struct member_restore *m, int output, pid_t master)
+exec_tool(const struct member_restore *m, int output, pid_t master)
 {
     const struct member_backup *b = m->backup;
     const struct settings *s = m->settings;
-    struct words w = {.all = {"kvstash-cli", "restore-member"}, .count = 2};
+    struct tool_args w = {.all = {"kvstash-cli", "restore-member"}, .count = 2};
     char order[64];
     sigset_t none;
     snprintf(order, sizeof order, "%" PRIx64 ",%" PRIx64 ",%" PRIx64, b->order.argument,
@@ -159,7 +160,7 @@ start_tool(struct member_restore *m)
     }
     const pid_t pid = fork();
     if (pid == 0)
-        become_tool(m, ends[1], master);
+        exec_tool(m, ends[1], master);
     close(ends[1]);
     if (pid < 0) {
         log_warning("--restore-from: cannot start kvstash-cli: %s; trying again", strerror(errno));
@@ -255,7 +256,7 @@ give_up_restore(struct member_restore *m)
 }
 
 static void
-end_tool(struct member_restore *m)
+handle_tool_exit(struct member_restore *m)
 {
     const int status = m->children->tool_status;
     log_output(m);
@@ -294,7 +295,7 @@ is_in_service(const struct control_sh *c, bool ready)
 }
 
 /* Only a primary confirms writes that an announced restore would replace. A candidate that copies
- * what it lacks has a link too, but no primary. */
+ * missing writes has a link too, but no primary. */
 static void
 end_announcement(const struct control_sh *c)
 {
@@ -320,7 +321,7 @@ member_restore_begin(struct member_restore *m)
     m->load->undecided = m->is_open && !b->order.spent;
     atomic_store(&r->awaited, b->is_awaited ? RESTORING_OWN : 0);
     atomic_store(&r->spent, b->order.spent ? b->order.argument : 0);
-    if (handover_has_come()) /* the program before this one may have served for years */
+    if (handover_has_come()) /* the previous program may have served for years */
         atomic_store(&r->served_ns, (clock_boot_ns() - (RESTORE_WINDOW_S + 2) * SECOND_NS) | 1);
     if (!handover_has_come() && !m->load->nameless)
         keep_abandoned(m);
@@ -345,7 +346,7 @@ member_restore_watch(struct member_restore *m, bool ready)
         atomic_store(&r->served_ns, clock_boot_ns());
     end_announcement(c);
     if (m->output >= 0 && m->children->tool == 0)
-        end_tool(m);
+        handle_tool_exit(m);
     else if (m->output >= 0)
         log_output(m);
     else if (m->is_open && clock_ms() >= m->again_ms && (ready || !handover_may_return()))

@@ -1,11 +1,12 @@
-/* member_restore.h - the master of a voting member has kvstash-cli carry out its --restore-from.
+/* member_restore.h - runs kvstash-cli to carry out the --restore-from of a voting member.
  *
  * The tool (cli/restore/restore_member.h) starts with the server, because the others may elect a
  * primary while this member still loads. Its output goes into the log. Until it has decided, the
  * member answers LOADING and is not ready, if the backup will probably count. Then kvstash.restored
- * gets the argument. If the tool cannot ask the members, both happen when it is too late anyway.
+ * gets the argument. If the tool cannot ask the members, both happen once it is too late for a
+ * restore.
  *
- * Process: master. Locks: none. Crash: the tool ends with the master, and the next start runs it
+ * Process: master. Locks: none. Crash: the tool exits with the master, and the next start runs it
  * again. Fails: a restore that is due and impossible shuts the server down, with status 1.
  */
 #ifndef KVSTASH_MASTER_MEMBER_RESTORE_H
@@ -17,7 +18,7 @@
 #include "master/supervise/children.h"
 
 struct member_restore {
-    /* ---- the caller's ---- */
+    /* ---- set by the caller ---- */
     const struct member_backup *backup;
     const struct settings *settings;
     struct children *children;
@@ -33,9 +34,9 @@ struct member_restore {
     size_t len;
 };
 
-/* Call it for every server, with the control page in order and before the first child. */
+/* Call it for every server, once the control page is initialized and before the first child. */
 void member_restore_begin(struct member_restore *m);
-/* Once a round of the master's loop. ready: the server has begun to serve. */
+/* Call it in each round of the master's loop. ready: the server has begun to serve. */
 void member_restore_watch(struct member_restore *m, bool ready);
 
 #endif

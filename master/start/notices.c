@@ -19,7 +19,7 @@
 
 #define NOTABLE_PART 8u /* a region that lacks less of what the limits allow is at its limit */
 
-/* Is there an address among them that is not this machine's own alone? */
+/* Does `bind` have an address that is not a loopback address? */
 static bool
 is_reachable(const char *bind)
 {
@@ -94,7 +94,7 @@ notices_metrics_access(const struct settings *s)
         return;
     if (settings_number(s, PARAM_PROTECTED_MODE) && settings_number(s, PARAM_PROMETHEUS_TLS) &&
         settings_number(s, PARAM_TLS_AUTH_CLIENTS))
-        return; /* a certificate is shown instead */
+        return; /* clients show a certificate instead */
     if (settings_number(s, PARAM_PROTECTED_MODE))
         log_notice("there is no password, so metrics are shown to this machine only "
                    "(protected-mode): set one with requirepass");

@@ -1,4 +1,5 @@
-/* notices.h - what a start logs about its settings and its region. None of it stops the start.
+/* notices.h - logs a start's notices and warnings about its settings and its region. None of them
+ * stops the start.
  *
  * Process: master, also for `kvstash -t`. Locks: none. Fails: never.
  */

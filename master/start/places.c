@@ -11,7 +11,7 @@
 #include "master/addresses.h"
 #include "master/listen.h"
 
-/* Could a file be written there, or made? errno tells why not. */
+/* Could the server write or create this file? False with errno. */
 static bool
 is_writable(const struct settings *s, const char *path)
 {
@@ -19,7 +19,7 @@ is_writable(const struct settings *s, const char *path)
     int fd = open(path, O_WRONLY | O_APPEND | O_NONBLOCK | O_CLOEXEC);
     if (fd >= 0)
         close(fd);
-    if (fd >= 0 || errno == ENXIO) /* a pipe whose reader may come yet */
+    if (fd >= 0 || errno == ENXIO) /* a pipe whose reader may come later */
         return true;
     if (errno != ENOENT)
         return false;
@@ -31,9 +31,9 @@ is_writable(const struct settings *s, const char *path)
     return errno == ENOENT && settings_moves(s) && strcmp(dir, settings_text(s, PARAM_DIR)) == 0;
 }
 
-/* Has the machine the address? Any port tells. */
+/* Does the machine have the address? A bind to any port shows it. */
 static bool
-is_here(const struct address *a)
+is_local_address(const struct address *a)
 {
     int fd = listen_bind(a->text, 0, true), error = errno;
     if (fd >= 0)
@@ -54,7 +54,7 @@ places_check(const struct settings *s, char error[SETTINGS_ERROR_MAX])
     if (listens && !addresses_find(&found, settings_text(s, PARAM_BIND)))
         return settings_fail(error, "cannot listen on %s; correct --bind", found.error);
     for (unsigned i = 0; i < found.count; i++)
-        if (!is_here(&found.at[i]))
+        if (!is_local_address(&found.at[i]))
             return settings_fail(error, "cannot listen on %s: %s; choose another address",
                 found.at[i].text, strerror(errno));
     return true;

@@ -1,10 +1,10 @@
-/* places.h - could the server start with the log file and the addresses that its configuration names?
+/* places.h - checks that the server could open its log file and listen on its addresses.
  *
- * For --test-config, which scripts ask before they end a server that works: what the next start would
- * refuse has to be said then. Nothing is made or changed; a port that is taken is no fault, because it
- * may be the running server's.
+ * Scripts run --test-config before they stop a working server, so it must report what the next
+ * start would refuse. The check creates and changes nothing. A port in use is no fault, because the
+ * running server may have it.
  *
- * Process: master, before it serves; name servers are waited for. Locks: none. Fails: returned.
+ * Process: master, before it serves; it waits for name servers. Locks: none. Fails: returned.
  */
 #ifndef KVSTASH_MASTER_PLACES_H
 #define KVSTASH_MASTER_PLACES_H
@@ -13,7 +13,7 @@
 
 #include "master/settings/settings.h"
 
-/* False: the sentence that the start would end with. */
+/* False: `error` has the message with which the start would fail. */
 bool places_check(const struct settings *s, char error[SETTINGS_ERROR_MAX]);
 
 #endif

@@ -7,9 +7,10 @@
 #include "runtime/value/type_value.h"
 #include "shm/shm_check_slots.h"
 
-/* Refuses a region that is served: recovery would take a living process's journal for a dead one's. */
+/* Refuses a region on which a server runs: recovery would take a living process's journal for a
+ * dead one's. */
 static bool
-take_to_check(const struct start_data *d, struct shm_error *e)
+open_for_check(const struct start_data *d, struct shm_error *e)
 {
     const struct region_wish w = start_data_wish(d);
     char path[256];
@@ -34,7 +35,7 @@ region_check(const struct start_data *d, bool *sound, struct shm_error *e)
 {
     struct shm_region *region = d->region;
     struct shm_check_result result = {0};
-    if (!take_to_check(d, e))
+    if (!open_for_check(d, e))
         return false;
     bool ok = shm_check_slots(region, &result);
     if (ok && !region_open_attach(region, 1, e))

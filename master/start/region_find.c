@@ -22,9 +22,9 @@
 
 #define NAMES_MAX 100 /* directories with the same path, in containers that share /dev/shm */
 
-/* ---- where a region would be made -------------------------------------------------------------- */
+/* ---- the path of a new region ---------------------------------------------------------------- */
 
-/* May the region do without a name, since /dev/shm has no room for much? */
+/* May the region be an anonymous file, because /dev/shm is small? */
 static bool
 is_unnamed(const struct region_wish *w)
 {
@@ -35,10 +35,10 @@ is_unnamed(const struct region_wish *w)
         (v.f_blocks > 0 && (uint64_t)v.f_blocks * v.f_frsize <= LIMITS_UNASKED_SHM_BYTES);
 }
 
-/* In hugetlbfs if its free pages cover the whole region and huge pages are not unwanted, else in
- * /dev/shm. A new one may lie in memory without a name instead. */
+/* The region lies in hugetlbfs if the free pages there cover all of it and the settings allow huge
+ * pages, else in /dev/shm. A new one may be an anonymous file instead. */
 static void
-usual_place(char path[256], const struct region_wish *w, const char *dir)
+default_region_path(char path[256], const struct region_wish *w, const char *dir)
 {
     char mount[200], huge[256];
     struct stat st;
@@ -67,17 +67,18 @@ region_find_name(
     return !w->path && n < NAMES_MAX && snprintf(path, 256, "%s-%u", p->path, n + 1) < 256;
 }
 
-/* ---- who looks --------------------------------------------------------------------------------- */
+/* ---- the directory of this start ------------------------------------------------------------- */
 
 static bool
-describe(struct region_seeker *s, char place[256], const struct region_wish *w, struct shm_error *e)
+describe_seeker(
+    struct region_seeker *s, char place[256], const struct region_wish *w, struct shm_error *e)
 {
     char dir[PATH_MAX];
     if (!identity_read(&s->id, w->dir, e))
         return false;
     bool known = realpath(w->dir, dir) != NULL;
     if (!known)
-        dir[0] = '\0'; /* a region that is named can be checked without */
+        dir[0] = '\0'; /* --check-region of a named region needs no directory */
     if (!known && !w->path) {
         snprintf(e->text, sizeof e->text, "cannot resolve the data directory %.300s: %s", w->dir,
             strerror(errno));
@@ -92,7 +93,7 @@ describe(struct region_seeker *s, char place[256], const struct region_wish *w, 
     if (w->path)
         snprintf(place, 256, "%s", w->path);
     else
-        usual_place(place, w, dir);
+        default_region_path(place, w, dir);
     home_describe(&s->home, dir, w->port);
     s->place = place;
     s->is_named = w->path != NULL;
@@ -105,7 +106,7 @@ region_find_note(struct shm_header_sh *h, const struct region_wish *w)
 {
     char dir[PATH_MAX];
     if (!realpath(w->dir, dir))
-        dir[0] = '\0'; /* then nobody can tell */
+        dir[0] = '\0'; /* then later checks find the case unclear */
     home_describe(shm_home(h), dir, w->port);
     shm_home(h)->nameless = w->nameless;
 }
@@ -121,7 +122,7 @@ struct search {
 };
 
 static void
-compare(void *arg, const struct region_file *f)
+consider_region(void *arg, const struct region_file *f)
 {
     struct search *s = arg;
     if (f->user != geteuid())
@@ -136,7 +137,7 @@ compare(void *arg, const struct region_file *f)
 }
 
 static void
-take(struct region_place *p, const struct search *s)
+use_best_region(struct region_place *p, const struct search *s)
 {
     snprintf(p->path, sizeof p->path, "%s", s->best.path);
     p->there = true;
@@ -145,7 +146,7 @@ take(struct region_place *p, const struct search *s)
     p->home = regions_home(&s->best, s->seeker);
 }
 
-/* A parameter names the region. Whatever file stands there is looked at closely by who opens it. */
+/* A parameter names the region. The code that opens it checks any file at that path closely. */
 static void
 find_named(struct region_place *p, struct search *s)
 {
@@ -157,7 +158,7 @@ find_named(struct region_place *p, struct search *s)
         p->there = p->whose != BOOT_NOBODYS;
         p->at_home = true;
         if (p->whose == BOOT_OTHERS && regions_is_of_original(&f, s->seeker)) {
-            p->whose = BOOT_OWN; /* somebody says that the copy is to go on with it */
+            p->whose = BOOT_OWN; /* the operator wants the copy to continue with it */
             p->at_home = false;
         }
         return;
@@ -166,7 +167,7 @@ find_named(struct region_place *p, struct search *s)
         snprintf(p->elsewhere, sizeof p->elsewhere, "%s", s->best.path);
 }
 
-/* The one that the program before has left, by its descriptor alone. */
+/* Finds an anonymous region, which the previous program has passed as a descriptor. */
 static bool
 find_unnamed(struct region_place *p, const struct region_wish *w)
 {
@@ -180,10 +181,10 @@ find_unnamed(struct region_place *p, const struct region_wish *w)
     return true;
 }
 
-/* A copy does not take its original's region away, nor does it pass over newer data without a word. While a
- * server runs there, a copy has what its files hold. */
+/* A copied directory neither takes its original's region away, nor silently ignores the newer data
+ * there. While a server runs on that region, the copy starts from its own files. */
 static void
-look_at_original(struct region_place *p, const struct region_file *f)
+note_original_region(struct region_place *p, const struct region_file *f)
 {
     if (p->there || p->elsewhere[0] || !f->path[0] || f->served)
         return;
@@ -199,29 +200,29 @@ region_find(struct region_place *p, const struct region_wish *w, struct shm_erro
     struct stat st;
     memset(p, 0, sizeof *p);
     p->whose = BOOT_OTHERS;
-    if (!describe(&seeker, p->path, w, e))
+    if (!describe_seeker(&seeker, p->path, w, e))
         return false;
     if (find_unnamed(p, w))
         return true;
-    regions_each(seeker.id.path[0] ? seeker.id.path : NULL, compare, &s);
+    regions_each(seeker.id.path[0] ? seeker.id.path : NULL, consider_region, &s);
     if (w->path)
         find_named(p, &s);
     else if (s.whose != BOOT_OTHERS)
-        take(p, &s);
-    look_at_original(p, &s.original);
+        use_best_region(p, &s);
+    note_original_region(p, &s.original);
     bool known = seeker.id.path[0] && lstat(seeker.id.path, &st) == 0;
     if (!p->there && known && st.st_uid != geteuid())
         snprintf(p->elsewhere, sizeof p->elsewhere, "%s",
-            seeker.id.path); /* nobody else can look into it */
+            seeker.id.path); /* only its owner can read it */
     p->ended = !seeker.id.served[0];
     if (!p->ended && s.whose != BOOT_OWN && !p->elsewhere[0] && !s.original.path[0])
         snprintf(p->lost, sizeof p->lost, "%s", seeker.id.path[0] ? seeker.id.path : "in memory");
     return true;
 }
 
-/* ---- what nobody wants ------------------------------------------------------------------------- */
+/* ---- orphaned regions ------------------------------------------------------------------------ */
 
-/* Its server may have come back since it was read. */
+/* Takes the region's lock first, because its server may have started again since it was read. */
 static bool
 remove_region(const struct region_file *f)
 {
@@ -235,7 +236,7 @@ remove_region(const struct region_file *f)
 }
 
 static void
-sweep(void *arg, const struct region_file *f)
+remove_if_orphaned(void *arg, const struct region_file *f)
 {
     if (f->user != geteuid() || f->served || regions_whose(f, arg) != BOOT_NOBODYS ||
         !remove_region(f))
@@ -253,8 +254,8 @@ region_find_sweep(const struct region_wish *w)
     static struct region_seeker seeker;
     char place[256];
     struct shm_error e;
-    if (describe(&seeker, place, w, &e))
-        regions_each(w->path, sweep, &seeker);
+    if (describe_seeker(&seeker, place, w, &e))
+        regions_each(w->path, remove_if_orphaned, &seeker);
     else
         log_notice("abandoned regions are not removed: %s", e.text);
 }

@@ -34,7 +34,7 @@ put_path(char text[1024], const char *path)
 }
 
 static void
-show(void *arg, const struct region_file *f)
+print_region(void *arg, const struct region_file *f)
 {
     unsigned *count = arg;
     char size[32], age[32], server[48], path[1024], dir[1024];
@@ -56,7 +56,7 @@ void
 region_list(const char *beside)
 {
     unsigned count = 0;
-    regions_each(beside, show, &count);
+    regions_each(beside, print_region, &count);
     if (count == 0)
         puts("there are no regions here");
 }

@@ -14,7 +14,7 @@
 #include "master/start/hugetlb.h"
 
 #define BLOCK_BYTES 512   /* of st_blocks */
-#define CREATION_MS 60000 /* takes less */
+#define CREATION_MS 60000 /* creating a region takes less */
 
 /* ---- files ------------------------------------------------------------------------------------- */
 
@@ -78,7 +78,7 @@ regions_each(const char *beside, regions_visit *visit, void *arg)
         visit_folder(folder, visit, arg);
 }
 
-/* ---- whose ------------------------------------------------------------------------------------- */
+/* ---- ownership ------------------------------------------------------------------------------- */
 
 bool
 regions_is_of_this_boot(const struct shm_header_sh *h)
@@ -88,7 +88,7 @@ regions_is_of_this_boot(const struct shm_header_sh *h)
     return !boot_id[0] || memcmp(boot_id, h->boot_id, sizeof boot_id) == 0;
 }
 
-/* Did its server die before it had noted whose it is? It holds nothing. */
+/* Did its server die before it recorded the data directory? Then the region holds nothing. */
 static bool
 is_unfinished(const struct region_file *f)
 {
@@ -96,11 +96,11 @@ is_unfinished(const struct region_file *f)
         clock_wall_ms() - f->made_ms > CREATION_MS;
 }
 
-/* Does what stands at the path of the region's directory still know its data? Also if nobody may ask it.
- * One that does not may have been emptied a moment ago, to put a backup there: its own next start finds
- * the region, and keeps the data. */
+/* Does the directory at the region's recorded path still have the identity of its data? An
+ * unreadable identity counts as yes. A directory without it may have been emptied a moment ago, to
+ * put a backup there: its own next start finds the region, and keeps the data. */
 static enum boot_home
-ask_there(const struct region_file *f)
+check_recorded_dir(const struct region_file *f)
 {
     struct identity id;
     struct shm_error e;
@@ -112,7 +112,7 @@ ask_there(const struct region_file *f)
 
 /* Somebody has moved the directory to another disk, and left a link at its former path. */
 static bool
-leads_here(const struct region_file *f, const struct region_seeker *s)
+links_to_seeker(const struct region_file *f, const struct region_seeker *s)
 {
     return fd_is_same_file(f->home.dir, s->home.dir);
 }
@@ -132,16 +132,16 @@ regions_home(const struct region_file *f, const struct region_seeker *s)
     case HOME_THERE:
         if (home_is_same(&f->home, &s->home))
             return BOOT_HOME_HERE;
-        return f->home.nameless ? BOOT_HOME_THERE : ask_there(f);
+        return f->home.nameless ? BOOT_HOME_THERE : check_recorded_dir(f);
     case HOME_GONE: /* a copy of it may stand in its place */
-        if (home_is_same(&f->home, &s->home) || leads_here(f, s))
+        if (home_is_same(&f->home, &s->home) || links_to_seeker(f, s))
             return BOOT_HOME_HERE;
-        return f->home.nameless ? BOOT_HOME_GONE : ask_there(f);
+        return f->home.nameless ? BOOT_HOME_GONE : check_recorded_dir(f);
     }
     never_reached("all states are above");
 }
 
-/* Where a directory can hold no identity, the place of the region tells whose it is. */
+/* If a directory cannot store an identity, the region's path decides the owner. */
 static bool
 is_known_by_place(const struct region_file *f, const struct region_seeker *s, enum boot_home home)
 {
@@ -170,8 +170,8 @@ identity_of(const struct region_file *f, const struct region_seeker *s, enum boo
     return BOOT_IDENTITY_OTHER;
 }
 
-/* Is it served with data that this directory does not know? Then nobody need look at its own directory,
- * which may lie on a disk that does not answer. */
+/* Does a server run on it with data that this directory does not know? Then the start need not read
+ * the region's directory, which may lie on a disk that does not answer. */
 static bool
 is_served_for_others(const struct region_file *f, const struct region_seeker *s)
 {

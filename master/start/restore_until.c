@@ -20,7 +20,7 @@
 #define TELL_NS 1000000000LL
 
 __attribute__((format(printf, 2, 3))) static bool
-fail(struct restore_until *u, const char *format, ...)
+set_error(struct restore_until *u, const char *format, ...)
 {
     va_list ap;
     int n = snprintf(u->why, sizeof u->why, "--restore-until: ");
@@ -44,13 +44,13 @@ restore_until_read(struct restore_until *u, const char *text)
     enum time_text_result result = time_text_read(
         text + (flush ? strlen(FLUSH_AT) : 0), &u->second);
     if (result == TIME_TEXT_BAD)
-        return fail(u,
+        return set_error(u,
             "'%.100s' is not a valid time; use last-flush, seconds (not milliseconds) since 1970, "
             "or a date and time such as 2026-12-26T14:05:00, with Z or +01:00 appended if it is "
             "not local time",
             text);
     if (result == TIME_TEXT_UNCLEAR)
-        return fail(u,
+        return set_error(u,
             "daylight saving time skips or repeats '%.100s' in the local zone; add the offset from "
             "UTC, such as +01:00",
             text);
@@ -63,14 +63,14 @@ restore_until_read(struct restore_until *u, const char *text)
 /* ---- the search ------------------------------------------------------------------------------ */
 
 static bool
-name_manifest(struct restore_until *u, const char *from, const struct survey_names *names)
+find_manifest(struct restore_until *u, const char *from, const struct survey_names *names)
 {
     struct stat st;
     size_t room = sizeof u->manifest;
     const char *ending = strrchr(from, '.');
     int n;
     if (stat(from, &st) != 0 || access(from, R_OK) != 0)
-        return fail(
+        return set_error(
             u, "%s: %s; specify the data directory with --restore-from", from, strerror(errno));
     if (S_ISDIR(st.st_mode)) {
         n = snprintf(u->manifest, room, "%s/%s.manifest", from, names->appendfilename);
@@ -80,12 +80,12 @@ name_manifest(struct restore_until *u, const char *from, const struct survey_nam
     } else if (ending && strcmp(ending, ".manifest") == 0) {
         n = snprintf(u->manifest, room, "%s", from);
     } else {
-        return fail(u,
+        return set_error(u,
             "%s is a single file; specify a data directory with an append-only file, or restore "
             "the whole file without --restore-until",
             from);
     }
-    return (size_t)n < room || fail(u, "%.64s...: the path is too long", from);
+    return (size_t)n < room || set_error(u, "%.64s...: the path is too long", from);
 }
 
 static void
@@ -99,7 +99,7 @@ on_progress(void *arg, uint64_t bytes)
     log_notice("looking for the time to restore: %lu MB read", (unsigned long)(bytes >> 20));
 }
 
-/* The wanted one among the flushes of the log that was just scanned. False: it has none. */
+/* Finds the wanted flush in the log that was just scanned. False: it has none. */
 static bool
 find_flush(const struct restore_until *u, const struct aof_times *t, struct aof_flush *flush)
 {
@@ -113,9 +113,9 @@ find_flush(const struct restore_until *u, const struct aof_times *t, struct aof_
     return false;
 }
 
-/* Has the log that was just scanned what is looked for? */
+/* Does the log that was just scanned have the wanted point? Then this stores it in `u`. */
 static bool
-take_place(struct restore_until *u, const struct aof_times *t)
+find_point(struct restore_until *u, const struct aof_times *t)
 {
     struct aof_flush flush;
     if (u->kind == RESTORE_UNTIL_TIME) {
@@ -132,7 +132,7 @@ take_place(struct restore_until *u, const struct aof_times *t)
 }
 
 static bool
-refuse(struct restore_until *u, const char *from, struct aof_times *t)
+fail_not_found(struct restore_until *u, const char *from, struct aof_times *t)
 {
     char when[TIME_TEXT_MAX], what[256] = "has no flush";
     struct buf ranges;
@@ -142,7 +142,8 @@ refuse(struct restore_until *u, const char *from, struct aof_times *t)
             u->kind == RESTORE_UNTIL_TIME ? "does not reach" : "has no flush at",
             time_text_utc(u->second, when), u->zone);
     bool any = aof_times_print(t, &ranges);
-    fail(u, "the append-only file in %s %s; %s%s%s%s. kvstash-cli check %s lists times and flushes",
+    set_error(u,
+        "the append-only file in %s %s; %s%s%s%s. kvstash-cli check %s lists times and flushes",
         from, what, any ? "it reaches " : "it has no timestamped commands",
         any ? buf_head(&ranges) : "", t->damage[0] ? "; a part cannot be read: " : "", t->damage,
         from);
@@ -152,26 +153,27 @@ refuse(struct restore_until *u, const char *from, struct aof_times *t)
 
 /* The first flush of a second lies in the oldest log that has one. Else the newest log counts. */
 static bool
-search(struct restore_until *u, const char *from, const struct aof_logs *logs, struct aof_times *t)
+search_logs(
+    struct restore_until *u, const char *from, const struct aof_logs *logs, struct aof_times *t)
 {
     for (size_t i = 0; i < logs->count; i++) {
         const char *log =
             logs->manifest[u->kind == RESTORE_UNTIL_FLUSH_AT ? i : logs->count - 1 - i];
         if (!aof_times_scan(t, log))
-            return fail(u, "out of memory while reading %s", log);
+            return set_error(u, "out of memory while reading %s", log);
         if (u->kind == RESTORE_UNTIL_LAST_FLUSH && t->damage[0])
-            return fail(u,
+            return set_error(u,
                 "the last flush may be in a part that cannot be read: %s; specify a time, or "
                 "flush@TIME, as kvstash-cli check %s lists them",
                 t->damage, from);
-        if (!take_place(u, t))
+        if (!find_point(u, t))
             continue;
         u->load.stops = true;
         snprintf(u->load.first, sizeof u->load.first, "%s", t->first);
         return (size_t)snprintf(u->manifest, sizeof u->manifest, "%s", log) < sizeof u->manifest ||
-            fail(u, "%.64s...: the path is too long", log);
+            set_error(u, "%.64s...: the path is too long", log);
     }
-    return refuse(u, from, t);
+    return fail_not_found(u, from, t);
 }
 
 bool
@@ -180,16 +182,16 @@ restore_until_find(struct restore_until *u, const char *from, const struct surve
     struct aof_logs logs;
     int64_t told_ns = clock_ns();
     struct aof_times times = {.wanted_s = u->second, .progress = on_progress, .arg = &told_ns};
-    if (!name_manifest(u, from, names))
+    if (!find_manifest(u, from, names))
         return false;
     bool found = aof_logs_find(&logs, u->manifest) ||
-        fail(u, "out of memory while listing the append-only files in %s", from);
+        set_error(u, "out of memory while listing the append-only files in %s", from);
     if (found && logs.count == 0)
-        found = fail(u,
+        found = set_error(u,
             "%s is missing, and point-in-time restore needs an append-only file; restore a "
             "snapshot without --restore-until",
             u->manifest);
-    found = found && search(u, from, &logs, &times);
+    found = found && search_logs(u, from, &logs, &times);
     aof_times_destroy(&times);
     aof_logs_destroy(&logs);
     return found;

@@ -1,4 +1,4 @@
-/* restore_until.h - --restore-until: what its value means, and where in which log that is.
+/* restore_until.h - parses --restore-until, and finds that point in the append-only files.
  *
  *     TIME          the data just before that second (lib/base/time_text.h has the forms)
  *     last-flush    the data just before the last FLUSHALL or FLUSHDB
@@ -22,18 +22,18 @@ struct restore_until {
     /* restore_until_find */
     char manifest[LOADING_PATH_MAX];
     struct loading_restore load;
-    int64_t found_s; /* of the flush, or `second`; 0: the log does not tell */
+    int64_t found_s; /* of the flush, or `second`; 0: the log does not say */
     bool ambiguous;  /* the clock was set back, so the log has this second more than once */
     char why[SURVEY_WHY_MAX];
 };
 
 /* Reads the option's value. False: u->why. */
 bool restore_until_read(struct restore_until *u, const char *text);
-/* Looks for the place. `from` is a data directory, a log's directory or its manifest. Takes about
- * as long as reading the logs' increments, and logs its progress. False: u->why. */
+/* Finds the point. `from` is a data directory, a log's directory or its manifest. Takes about as
+ * long as reading the logs' increments, and logs its progress. False: u->why. */
 bool restore_until_find(
     struct restore_until *u, const char *from, const struct survey_names *names);
-/* Logs what was found. */
+/* Logs the point that was found. */
 void restore_until_tell(const struct restore_until *u);
 
 #endif

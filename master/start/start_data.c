@@ -43,7 +43,7 @@
     "permissions and free disk space in the data directory"
 
 __attribute__((format(printf, 2, 3))) static bool
-fail(struct start_data *d, const char *format, ...)
+set_error(struct start_data *d, const char *format, ...)
 {
     va_list ap;
     va_start(ap, format);
@@ -52,23 +52,23 @@ fail(struct start_data *d, const char *format, ...)
     return false;
 }
 
-/* The region that was found stays as it is. */
+/* Closes the region that was found, and leaves it unchanged. Returns false. */
 static bool
-leave(struct start_data *d)
+fail_keeping_region(struct start_data *d)
 {
     shm_region_close(d->region, false);
     return false;
 }
 
-/* One that was just made holds nothing. */
+/* Removes a region that was just created, and so holds nothing. Returns false. */
 static bool
-abandon(struct start_data *d, const char *why)
+fail_removing_region(struct start_data *d, const char *why)
 {
     shm_region_close(d->region, true);
-    return fail(d, "%s", why);
+    return set_error(d, "%s", why);
 }
 
-/* ---- what the settings say ----------------------------------------------------------------------- */
+/* ---- settings -------------------------------------------------------------------------------- */
 
 struct region_wish
 start_data_wish(const struct start_data *d)
@@ -103,7 +103,7 @@ names_of_files(const struct start_data *d)
         .appendfilename = settings_text(s, PARAM_APPENDFILENAME)};
 }
 
-/* What an old region was made with stands, whatever is asked for now. */
+/* An existing region keeps the value with which it was created, whatever the settings say now. */
 static void
 keep_geometry(const struct start_data *d, enum param_id id, uint32_t has)
 {
@@ -115,7 +115,7 @@ keep_geometry(const struct start_data *d, enum param_id id, uint32_t has)
     settings_set_number(d->settings, id, has);
 }
 
-/* A region from before may have no room for so many workers. */
+/* An existing region may have no room for so many workers. */
 static void
 fit_workers(struct start_data *d, unsigned most, uint64_t bytes)
 {
@@ -179,7 +179,7 @@ last_ticket(const struct boot_choice *c)
 /* Would a start without --restore-from have the data of the last restore, or later ones? Not if the
  * region was lost before a file had them. */
 static bool
-has_outlived(const struct boot_choice *c, const struct restored *last)
+has_restored_data(const struct boot_choice *c, const struct restored *last)
 {
     if (c->what == BOOT_LOAD)
         return c->file->ours && c->file->ticket >= last->ticket;
@@ -192,9 +192,10 @@ is_member(const struct start_data *d)
     return settings_text(d->settings, PARAM_QUORUM_MEMBERS)[0];
 }
 
-/* Gathers the facts for backup_rule.h. With --restore-until it does not look at the log yet. */
+/* Gathers the facts for backup_rule.h. With --restore-until it does not read the log yet. */
 static struct backup_start
-look_at_backup(struct start_data *d, struct boot_facts *facts, const struct survey_names *names)
+gather_backup_facts(
+    struct start_data *d, struct boot_facts *facts, const struct survey_names *names)
 {
     struct token_file token;
     struct backup_start s = {.argument = d->argument,
@@ -203,7 +204,7 @@ look_at_backup(struct start_data *d, struct boot_facts *facts, const struct surv
         .kind = BACKUP_LOG,
         .is_cluster_node = settings_number(d->settings, PARAM_CLUSTER_ENABLED),
         .is_managed = token_file_read(&token, names->dir) && token.managed};
-    s.has_outlived = has_outlived(&d->choice, &s.note.last);
+    s.has_outlived = has_restored_data(&d->choice, &s.note.last);
     if (s.has_until) {
         s.argument = restored_checksum_until(d->restore_from, &d->until);
         return s;
@@ -235,15 +236,15 @@ choose_backup(struct start_data *d, struct boot_facts *facts, const struct surve
     struct restore_until *u = &d->until;
     xassert(!is_member(d));
     if (d->restore_until && !restore_until_read(u, d->restore_until))
-        return fail(d, "%s. Nothing is changed", u->why);
-    struct backup_start start = look_at_backup(d, facts, names);
+        return set_error(d, "%s. Nothing is changed", u->why);
+    struct backup_start start = gather_backup_facts(d, facts, names);
     const struct backup_decision decision = restored_decide(&start, &d->named);
     if (decision.verdict == BACKUP_SPENT) {
         ignore_backup(d, names->dir);
         return true;
     }
     if (d->restore_until && !restore_until_find(u, d->restore_from, names))
-        return fail(d, "%s. Nothing is changed", u->why);
+        return set_error(d, "%s. Nothing is changed", u->why);
     if (decision.verdict == BACKUP_NO_NOTE) {
         restored_explain(d->why, sizeof d->why, names->dir, d->restore_from, start.note.error);
         return false;
@@ -305,7 +306,7 @@ start_data_choose(struct start_data *d)
     const struct region_wish w = start_data_wish(d);
     const struct survey_names names = names_of_files(d);
     if (!region_open_look(d->region, &w, &d->place, &d->found, &e))
-        return fail(d, "%s", e.text);
+        return set_error(d, "%s", e.text);
     survey_take(&d->files, &names);
     struct boot_facts facts = gather_facts(d);
     boot_decide(&d->choice, &facts);
@@ -314,10 +315,10 @@ start_data_choose(struct start_data *d)
         give_up_unusable_data(d, &facts);
     d->own_ticket = last_ticket(&d->choice);
     if (d->restore_from && !choose_backup(d, &facts, &names))
-        return leave(d);
+        return fail_keeping_region(d);
     if (d->choice.what == BOOT_REFUSE) {
-        fail(d, "%s", d->choice.text);
-        return leave(d);
+        set_error(d, "%s", d->choice.text);
+        return fail_keeping_region(d);
     }
     d->is_condemned = !d->nameless && condemned_is_reason(&d->choice, &facts);
     if (d->choice.what == BOOT_ATTACH)
@@ -327,12 +328,12 @@ start_data_choose(struct start_data *d)
     return true;
 }
 
-/* ---- what is not gone on with -------------------------------------------------------------------- */
+/* ---- data that the start does not use -------------------------------------------------------- */
 
-/* A region with data is given up only for files that are whole, also one that this start cannot serve:
- * another one may, with the right setting. */
+/* The start gives up a region with data only for files that are whole. That includes a region that
+ * it cannot serve, because a start with the right setting may. */
 static bool
-prove_files(struct start_data *d)
+verify_files(struct start_data *d)
 {
     char why[SURVEY_WHY_MAX];
     bool has_data = d->found.found == BOOT_FOUND_VALID || d->found.found == BOOT_FOUND_USELESS;
@@ -340,10 +341,11 @@ prove_files(struct start_data *d)
         return true;
     log_notice("verifying %s before it replaces the data in the region", d->choice.path);
     return prove_whole(d->choice.source, d->choice.path, why, sizeof why) ||
-        fail(d, "%s. %s", why, d->choice.way_back);
+        set_error(d, "%s. %s", why, d->choice.way_back);
 }
 
-/* dump.rdb.kept-20261220-094226: when the region's server died. False: there is no such name left. */
+/* Builds a name such as dump.rdb.kept-20261220-094226, with the time when the region's server died.
+ * False: no such name is free. */
 static bool
 name_for_region(const struct start_data *d, char name[PARAM_TEXT_MAX])
 {
@@ -357,19 +359,19 @@ name_for_region(const struct start_data *d, char name[PARAM_TEXT_MAX])
     return is_free;
 }
 
-/* What the process that saves the region tells the master. */
-struct saved {
+/* The result that the process that saves the region returns to the master. */
+struct save_result {
     struct region_saved file;
     char why[SHM_ERROR_BYTES];
 };
 
-/* In a process of its own, because the master follows no offset. */
+/* A child process saves it, because the master follows no offset in the region. */
 static bool
 save_region(struct start_data *d, const char *name)
 {
     int status = -1,
         dir = open(settings_text(d->settings, PARAM_DIR), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    struct saved *saved = mmap(
+    struct save_result *saved = mmap(
         NULL, sizeof *saved, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     pid_t pid = dir < 0 || saved == MAP_FAILED ? -1 : fork();
     if (pid == 0) {
@@ -383,7 +385,7 @@ save_region(struct start_data *d, const char *name)
         nanosleep(&(struct timespec){.tv_nsec = LOOK_NS}, NULL);
     }
     if (status != 0)
-        fail(d, "%s; to start without these data, remove the region %s. Nothing is changed",
+        set_error(d, "%s; to start without these data, remove the region %s. Nothing is changed",
             pid < 0                                  ? strerror(errno)
                 : WIFEXITED(status) && saved->why[0] ? saved->why
                                                      : "the process that reads them died",
@@ -404,16 +406,16 @@ save_beside_files(struct start_data *d)
     char *name = d->kept.name, why[1024];
     const char *dir = settings_text(d->settings, PARAM_DIR);
     if (!region_open_attach(d->region, REGION_OPEN_TRIES, &e))
-        return fail(d, "%s", e.text);
+        return set_error(d, "%s", e.text);
     if (!name_for_region(d, name))
-        return fail(d, "%s has too many files named %s; move some away", dir, name);
+        return set_error(d, "%s has too many files named %s; move some away", dir, name);
     const bool was_damaged = shm_damage_is_known(d->region);
     bool saved = save_region(d, name);
     if (!saved && !was_damaged && shm_damage_is_known(d->region))
         saved = save_region(d, name);
     if (!saved) {
         snprintf(why, sizeof why, "%.1000s", d->why);
-        return fail(d, "cannot save the unused region's data to %s/%s: %s", dir, name, why);
+        return set_error(d, "cannot save the unused region's data to %s/%s: %s", dir, name, why);
     }
     const bool damaged = shm_damage_is_known(d->region);
     log_warning("the %lu %s region %s are kept as %s/%s; to restore them, start once with "
@@ -423,16 +425,16 @@ save_beside_files(struct start_data *d)
     return true;
 }
 
-/* What a start does not go on with stays beside the files. */
+/* Saves a region that the start does not use beside the files. */
 static bool
 keep_region(struct start_data *d)
 {
     return !d->choice.keep_region || d->nameless || d->is_condemned || save_beside_files(d);
 }
 
-/* It may change the choice. The older files need to be whole only if it does not. */
+/* This may change the choice. The older files need to be whole only if it does not. */
 static bool
-salvage_condemned(struct start_data *d)
+salvage_damaged_region(struct start_data *d)
 {
     const struct survey_names names = names_of_files(d);
     if (!save_beside_files(d))
@@ -441,9 +443,9 @@ salvage_condemned(struct start_data *d)
             config_requires_log(&d->settings->values),
             settings_text(d->settings, PARAM_SAVE)[0] != '\0')) {
         d->own_ticket = UINT64_MAX;
-        return d->choice.what != BOOT_REFUSE || fail(d, "%s", d->choice.text);
+        return d->choice.what != BOOT_REFUSE || set_error(d, "%s", d->choice.text);
     }
-    if (prove_files(d))
+    if (verify_files(d))
         return true;
     char path[2 * PARAM_TEXT_MAX];
     snprintf(path, sizeof path, "%s/%s", names.dir, d->kept.name);
@@ -467,8 +469,8 @@ upgrade_log(struct start_data *d)
     return !d->choice.upgrade || survey_upgrade(&d->files, &names, d->why);
 }
 
-/* A snapshot that is passed over gets a second name; a save may then replace it, and otherwise keeps it
- * first. */
+/* A snapshot that the start does not load gets a second name; a save may then replace it, and
+ * otherwise keeps it first. */
 static void
 keep_snapshot(struct start_data *d)
 {
@@ -483,8 +485,9 @@ keep_snapshot(struct start_data *d)
         d->may_replace = kept_look(AT_FDCWD, rdb->path);
 }
 
-/* No later start takes the files that this one has found for a restore. But if appendonly keeps it
- * from a lone snapshot, a start without that setting still loads that, unless a client has written. */
+/* Notes the files that this start has found, so that no later start takes them for a restore. But
+ * if appendonly makes it ignore a lone snapshot, a start without that setting still loads that
+ * file, unless a client has written. */
 static void
 note_files(const struct start_data *d)
 {
@@ -500,7 +503,7 @@ note_files(const struct start_data *d)
 
 /* ---- the region ---------------------------------------------------------------------------------- */
 
-/* A new region, in the state that the choice asks for. */
+/* Creates a region, in the state that the choice asks for. */
 static bool
 make_region(struct start_data *d, const struct region_wish *w)
 {
@@ -511,12 +514,12 @@ make_region(struct start_data *d, const struct region_wish *w)
     if (d->found.found == BOOT_FOUND_VALID && !d->choice.keep_region)
         log_notice("the region %s is discarded: it has no keys", r->path);
     if (!region_open_create(r, w, &d->place, &e))
-        return fail(d, "%s", e.text);
+        return set_error(d, "%s", e.text);
     keep_geometry(d, PARAM_SHARDS, r->nshards);
     unsigned has = (unsigned)atomic_load(
         &r->header->committed_extents); /* the first one showed its pages */
     if (shm_region_commit(r, POOL_AT_START - has) != POOL_AT_START - has)
-        return abandon(d,
+        return fail_removing_region(d,
             "not enough memory for the smallest region; free memory, enlarge /dev/shm, or raise "
             "the cgroup memory limit");
     note_files(d);
@@ -527,17 +530,17 @@ make_region(struct start_data *d, const struct region_wish *w)
         return true;
     }
     if (!d->nameless && !identity_write(r, w->dir, &e))
-        return abandon(d, e.text);
+        return fail_removing_region(d, e.text);
     const struct config_sh *values = &d->settings->values;
     if (config_wants_log(values) &&
         !persist_start_log(r, values, heritage_rings(d->heritage), PERSIST_START_EMPTY, &e))
-        return abandon(d, e.text);
+        return fail_removing_region(d, e.text);
     atomic_store(&r->header->state, SHM_REGION_READY);
     return true;
 }
 
-/* The log that lies there is another's: the region's persister begins one anew, when that has moved
- * aside. */
+/* The directory's log belongs to other data, so the persister moves it aside and begins a new
+ * one. */
 static void
 forget_log(struct persist_sh *p)
 {
@@ -546,36 +549,35 @@ forget_log(struct persist_sh *p)
 }
 
 static bool
-take_region(struct start_data *d, const struct region_wish *w)
+attach_region(struct start_data *d, const struct region_wish *w)
 {
     struct shm_error e;
     struct shm_region *r = d->region;
     xassert_debug(d->found.found == BOOT_FOUND_VALID && !d->restore_from);
     if (!region_open_attach(r, REGION_OPEN_TRIES, &e))
-        return fail(d, "%s", e.text);
+        return set_error(d, "%s", e.text);
     const struct shm_home_sh home = *shm_home(r->header);
     region_find_note(r->header, w);
     if (!d->nameless && !identity_write(r, w->dir, &e)) {
         *shm_home(r->header) = home;
-        return fail(d, "%s", e.text);
+        return set_error(d, "%s", e.text);
     }
     d->attached = true;
     shm_ring_back_trim_alone(r);
     /* an older program may have had fewer processes that write */
     if (shm_ring_logging(r) && !shm_ring_commit(r, heritage_rings(d->heritage), &e))
-        return fail(d, "%s", e.text);
+        return set_error(d, "%s", e.text);
     if (d->choice.keep_log && config_wants_log(&d->settings->values))
         forget_log(&((struct control_sh *)r->shared)->persist);
-    atomic_store(
-        &r->header->state, SHM_REGION_READY); /* or GATED: who had closed the gate is dead */
+    atomic_store(&r->header->state, SHM_REGION_READY); /* or GATED, by a process that is now dead */
     keep_geometry(d, PARAM_SHARDS, r->nshards);
     keep_geometry(d, PARAM_DATABASES, r->databases);
     return true;
 }
 
-/* Only these files have their writes, so the server never deletes them. */
+/* The lost-TOKEN.aof files hold the only copy of their writes, so the server never deletes them. */
 static void
-tell_of_lost_writes(const char *dir)
+log_lost_writes(const char *dir)
 {
     char inside[PARAM_TEXT_MAX + 1];
     struct kept_usage lost = {0};
@@ -588,7 +590,7 @@ tell_of_lost_writes(const char *dir)
 }
 
 static void
-tell_of_restore(const struct start_data *d, const char *dir)
+log_restore(const struct start_data *d, const char *dir)
 {
     const struct restored last = restored_read(dir).last;
     if (d->restore_from && d->restore_until)
@@ -596,7 +598,8 @@ tell_of_restore(const struct start_data *d, const char *dir)
     if (d->restore_from && d->restore_until && settings_text(d->settings, PARAM_REPLICAOF)[0])
         log_warning("this server is a replica, so its primary will replace the restored data; to "
                     "keep them, restore without replicaof");
-    if (d->restore_from || is_member(d) || last.checksum == 0 || has_outlived(&d->choice, &last))
+    if (d->restore_from || is_member(d) || last.checksum == 0 ||
+        has_restored_data(&d->choice, &last))
         return;
     if (d->choice.what == BOOT_EMPTY || restored_checksum(d->choice.file) != last.checksum)
         log_warning("the server does NOT have the data of the last --restore-from: they were never "
@@ -606,13 +609,13 @@ tell_of_restore(const struct start_data *d, const char *dir)
 }
 
 static void
-tell(const struct start_data *d)
+log_choice(const struct start_data *d)
 {
     const struct survey_names names = names_of_files(d);
     char others[2048];
     log_notice("%s", d->choice.text);
-    tell_of_restore(d, names.dir);
-    tell_of_lost_writes(names.dir);
+    log_restore(d, names.dir);
+    log_lost_writes(names.dir);
     if (d->found.damaged && d->choice.what != BOOT_ATTACH)
         log_warning("the region %s is not used, because its data are damaged", d->found.path);
     if (d->choice.warning[0])
@@ -632,7 +635,7 @@ tell(const struct start_data *d)
 /* Has a server of an earlier version had the data since kvstash.token was written? Then the files may lack writes
  * that it acknowledged. */
 static void
-check_end(const char *dir)
+check_token_file(const char *dir)
 {
     struct identity id;
     struct shm_error e;
@@ -643,7 +646,8 @@ check_end(const char *dir)
             dir, strerror(errno));
 }
 
-/* Then the disk is not new, and the operator has deleted the other files in order to restore. */
+/* Does the directory still have the node's cluster file? Then the disk is not new, and the operator
+ * has deleted the other files in order to restore. */
 static bool
 keeps_node_id(const struct start_data *d)
 {
@@ -662,30 +666,30 @@ bool
 start_data_take(struct start_data *d)
 {
     const struct region_wish w = start_data_wish(d);
-    if (!(d->is_condemned ? salvage_condemned(d) : prove_files(d)))
-        return leave(d);
+    if (!(d->is_condemned ? salvage_damaged_region(d) : verify_files(d)))
+        return fail_keeping_region(d);
     loss_note_open(w.dir, d->restore_from || d->kept.is_loaded);
-    tell(d);
+    log_choice(d);
     if (!keep_region(d) || !upgrade_log(d))
-        return leave(d);
+        return fail_keeping_region(d);
     if (d->choice.what == BOOT_ATTACH)
         note_files(d); /* first, because a second name changes the snapshot's times */
     keep_snapshot(d);
     bool restores = d->restore_from && d->choice.what == BOOT_LOAD;
     bool settled = d->nameless || token_file_undo_restore(w.dir, d->own_ticket);
     if (d->choice.what == BOOT_LOAD)
-        check_end(w.dir);
+        check_token_file(w.dir);
     if (!settled || (restores && !token_file_keep(w.dir))) {
-        fail(d, TOKEN_FAULT);
-        return leave(d);
+        set_error(d, TOKEN_FAULT);
+        return fail_keeping_region(d);
     }
     region_find_sweep(&w);
-    if (!(d->choice.what == BOOT_ATTACH ? take_region(d, &w) : make_region(d, &w)))
+    if (!(d->choice.what == BOOT_ATTACH ? attach_region(d, &w) : make_region(d, &w)))
         return false;
     /* only now: a start that finds the old region must not take it for the backup */
     if (restores &&
         !token_file_restore(w.dir, d->choice.ticket + 1, keeps_node_id(d) ? 0 : d->receipt))
-        return abandon(d, TOKEN_FAULT);
+        return fail_removing_region(d, TOKEN_FAULT);
     fit_loaders(d);
     fit_indexers(d);
     fit_cooler(d);

@@ -1,12 +1,13 @@
-/* start_data.h - a start gets its data: looks at what is there, has boot.h choose, and carries that out.
+/* start_data.h - gets a start its data: inspects region and files, lets boot.h choose, and carries
+ * the choice out.
  *
  *     start_data_choose    changes nothing, so that the start can still be refused
- *     start_data_take      keeps what is not gone on with; then the region is there, and files are
+ *     start_data_take      backs up the unused data; then the region exists, and files are
  *                          loaded into it once there are processes (start_load.h)
  *
- * Process: master, which has the data directory's lock. Locks: none. Crash: a region is given up when
- * its data are in a file; the next start begins anew. Fails: returned, with the region that was found as
- * it was.
+ * Process: master, which holds the data directory's lock. Locks: none. Crash: a region is removed
+ * only when its data are in a file; the next start begins again. Fails: returned; the region that
+ * was found stays unchanged.
  */
 #ifndef KVSTASH_MASTER_START_DATA_H
 #define KVSTASH_MASTER_START_DATA_H
@@ -19,25 +20,25 @@
 #include "runtime/server/heritage.h"
 
 struct start_data {
-    /* the caller's */
+    /* set by the caller */
     struct settings *settings; /* shards and the like become those of the region that is found */
     struct heritage
-        *heritage; /* gets its loaders, and may lose workers for whom the region has no room */
+        *heritage; /* gets its loaders; loses workers for which the region has no room */
     struct shm_region *region;
     const char *restore_from;  /* a file; NULL: the newest data count */
     const char *restore_until; /* NULL: all of that file counts */
     uint64_t argument;         /* checksum of the text of --restore-from, also in an upgrade */
     uint64_t receipt;          /* the same with that of --restore-until, for sentinels */
     bool awaits_backup;        /* a member has a new --restore-from (member_backup.h) */
-    bool nameless;             /* the data directory can hold nothing, and nothing is asked of it */
-    /* what came of it */
+    bool nameless;             /* the data directory is not writable, and no setting needs it */
+    /* results */
     struct boot_choice choice;
     struct restored backup;       /* all 0, unless this start loads one */
-    struct kept_file may_replace; /* by the next save */
+    struct kept_file may_replace; /* the snapshot that the next save may replace */
     bool attached;                /* the region was found, not made */
     char why[BOOT_TEXT_MAX];      /* of a refusal */
     struct condemned kept;        /* the file with the keys of a region that is given up */
-    /* start_data.c's */
+    /* private */
     bool is_condemned; /* the region is given up only because it counts as damaged */
     struct region_place place;
     struct boot_region found;
@@ -47,18 +48,18 @@ struct start_data {
     uint64_t own_ticket; /* the data without a backup end here; UINT64_MAX: a region has them */
 };
 
-/* What the settings say of the region. */
+/* The region's parameters, from the settings. */
 struct region_wish start_data_wish(const struct start_data *d);
 
 bool start_data_choose(struct start_data *d);
-/* The start goes on with the region, and the settings have changed since that choice. */
+/* Call it if the start attaches the region, and the settings have changed since that choice. */
 void start_data_choose_kept(struct start_data *d);
 bool start_data_take(struct start_data *d);
-/* Call it if the start's load did not finish, after all children have ended. The next start would
+/* Call it if the start's load did not finish, after all children have exited. The next start would
  * undo the restore too, but not if it is of an older version. A failure is logged. */
 void start_data_undo_restore(const struct start_data *d);
-/* At the server's end, after all children have ended: writes the readable keys of a damaged region
- * into a file of their own, and logs its name. False: d->why. */
+/* At a shutdown, after all children have exited: writes the readable keys of a damaged region into
+ * a file of their own, and logs its name. False: d->why. */
 bool start_data_salvage(struct start_data *d);
 
 #endif

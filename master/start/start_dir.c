@@ -9,9 +9,10 @@
 #include "lib/base/fd.h"
 #include "master/start/data_dir.h"
 
-/* Where the server was started; as soon as somebody asks, which is before it goes elsewhere. */
+/* Where the server was started. The first call stores it, before the server changes its
+ * directory. */
 static const char *
-home(void)
+initial_directory(void)
 {
     static char path[PATH_MAX];
     if (!path[0] && !getcwd(path, sizeof path))
@@ -23,7 +24,7 @@ void
 start_dir_path(char *to, size_t size, const char *name)
 {
     bool absolute = name[0] == '/';
-    snprintf(to, size, "%s%s%s", absolute ? "" : home(), absolute ? "" : "/", name);
+    snprintf(to, size, "%s%s%s", absolute ? "" : initial_directory(), absolute ? "" : "/", name);
 }
 
 bool
@@ -35,7 +36,7 @@ start_dir_is_same(const char *a, const char *b)
     return strcmp(path_a, path_b) == 0 || fd_is_same_file(path_a, path_b);
 }
 
-/* "-" is no name. */
+/* "-" is standard input, and stays. */
 static void
 make_absolute(const char **name)
 {

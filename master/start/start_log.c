@@ -27,7 +27,7 @@ start_log_verify(struct start_data *d, struct boot_facts *facts)
     boot_decide(&d->choice, facts);
 }
 
-/* Does the log go on with what the directory has, or begin with nothing? */
+/* Does the log continue the directory's log, or begin without data? */
 static bool
 needs_no_base(const struct start_data *d, const struct persist_sh *p)
 {
@@ -66,7 +66,7 @@ start_log_publish(const struct start_data *d, struct persist_sh *p)
     if (dir >= 0)
         close(dir);
     p->default_log = (struct persist_default_log_sh){.is_on_disk = kind == LAST_SAVE_DEFAULT_LOG};
-    if (d->choice.keep_log) /* a region that is found may know so already */
+    if (d->choice.keep_log) /* an attached region may have this flag already */
         atomic_store(&p->other_log, 1);
     atomic_store(&p->log_ticket, d->choice.contains_log ? d->files.log.ticket : 0);
 }

@@ -11,7 +11,7 @@ away_end(struct away *a, const struct control_sh *c)
     unsigned answer;
     struct order_sh *order = order_of(c, ORDER_AWAY);
     if (a->order && !order_is_done(order, a->order, &answer))
-        order_answer(order, a->order, 0); /* the agent does no more for it */
+        order_answer(order, a->order, 0); /* so the agent stops working on it */
     a->order = 0;
 }
 

@@ -1,9 +1,8 @@
-/* away.h - a cluster's node is about to be away, because it ends or gets another program: first the
- * cluster is to bear that. What that takes, its agent knows
- * (sentinel/node/membership/planned_stop.h). The leader of a group that votes hands over before it
- * ends (replication/replicator/resign.h).
+/* away.h - lets a cluster or group prepare before this server shuts down or upgrades. A node's
+ * agent knows what the cluster needs (sentinel/node/membership/planned_stop.h). The primary of a
+ * group that votes hands over before it shuts down (replication/replicator/resign.h).
  *
- * Process: master. Locks: none. Fails: after some time the node is away all the same.
+ * Process: master. Locks: none. Fails: after a time limit the server proceeds anyway.
  */
 #ifndef KVSTASH_MASTER_AWAY_H
 #define KVSTASH_MASTER_AWAY_H
@@ -18,10 +17,11 @@ struct away {
     int64_t until_ns;
 };
 
-/* True: it may. To be asked again until then. patience_ms: as it is at the first call; 0: no longer. */
+/* True: the server may stop now. Call it again until then. patience_ms: the time limit, of which
+ * the first call's value counts; 0: stop waiting. */
 bool away_may(
     struct away *a, const struct control_sh *c, enum control_away why, int64_t patience_ms);
-/* It stays after all. */
+/* Withdraws the request. */
 void away_end(struct away *a, const struct control_sh *c);
 
 #endif

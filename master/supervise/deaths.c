@@ -1,8 +1,7 @@
 /* deaths.c - see deaths.h.
  *
- * What a dead child says of itself is checked: it may have overwritten its report. So the name of
- * what it did is followed only if it points into the program, and every text has its end looked
- * for.
+ * A dead child may have overwritten its report, so the master checks it. It follows the pointer to
+ * the command's name only if that points into the program, and bounds the length of every text.
  */
 #include "master/supervise/deaths.h"
 
@@ -18,7 +17,7 @@
 #include "runtime/server/control.h"
 #include "shm/shm_proc.h"
 
-#define HEIR_NS 1000000000LL /* how long a line waits for an heir */
+#define HEIR_NS 1000000000LL /* how long a line waits for a successor */
 #define MS 1000000LL
 
 /* The program's own constants lie between these (ld(1) makes them). */
@@ -33,9 +32,9 @@ deaths_init(struct deaths *d, const struct heritage *h)
 /* ---- names ------------------------------------------------------------------------------------
  */
 
-/* "worker 0". */
+/* Writes a name such as "worker 0". */
 static void
-role(const struct heritage *h, int slot, char text[32])
+role_name(const struct heritage *h, int slot, char text[32])
 {
     if (slot < 0)
         snprintf(text, 32, "a standby");
@@ -55,7 +54,7 @@ is_mapped(const char *text, size_t n)
 }
 
 static void
-copy_doing(const struct report *r, char text[DEATHS_DOING])
+copy_command_name(const struct report *r, char text[DEATHS_DOING])
 {
     const char *name = atomic_load(&r->doing);
     text[0] = '\0';
@@ -67,9 +66,9 @@ copy_doing(const struct report *r, char text[DEATHS_DOING])
     printable(text, DEATHS_DOING, name, strnlen(name, room));
 }
 
-/* ", which ran get" */
+/* Writes a text such as ", which ran get". */
 static void
-put_doing(const struct heritage *h, int slot, const char *doing, char text[DEATHS_DOING + 16])
+put_command(const struct heritage *h, int slot, const char *doing, char text[DEATHS_DOING + 16])
 {
     bool idle = slot >= 0 && (unsigned)slot < heritage_workers(h) && !doing[0];
     snprintf(text, DEATHS_DOING + 16, "%s%s", doing[0] ? ", which ran " : "",
@@ -87,9 +86,9 @@ void
 deaths_who(const struct heritage *h, const struct report *r, char text[DEATHS_WHO])
 {
     char who[32], doing[DEATHS_DOING], ran[DEATHS_DOING + 16];
-    role(h, slot_of(h, r), who);
-    copy_doing(r, doing);
-    put_doing(h, slot_of(h, r), doing, ran);
+    role_name(h, slot_of(h, r), who);
+    copy_command_name(r, doing);
+    put_command(h, slot_of(h, r), doing, ran);
     snprintf(text, DEATHS_WHO, "%s%s", who, ran);
 }
 
@@ -97,12 +96,12 @@ deaths_who(const struct heritage *h, const struct report *r, char text[DEATHS_WH
  */
 
 static void
-put_heir(const struct heritage *h, const struct death *d, char text[96])
+put_successor(const struct heritage *h, const struct death *d, char text[96])
 {
     const struct shm_slot_sh *s = d->slot >= 0 ? &h->region->slots[d->slot] : NULL;
     uint32_t heir = s ? atomic_load(&s->pid) : 0;
     if (!s)
-        text[0] = '\0'; /* nobody was served by it */
+        text[0] = '\0'; /* a standby served nobody */
     else if (heir != (uint32_t)d->pid && heir != 0)
         snprintf(text, 96, "; process %u serves in its place", heir);
     else
@@ -118,9 +117,9 @@ put_clients(const struct heritage *h, const struct death *d, char text[64])
             d->clients == 1 ? " was" : "s were");
 }
 
-/* Who may have killed it, if the signal itself does not tell. */
+/* Names the possible sender of a SIGKILL. */
 static const char *
-killer(const struct death *d)
+killer_text(const struct death *d)
 {
     if (d->signal != SIGKILL)
         return "";
@@ -130,21 +129,21 @@ killer(const struct death *d)
 }
 
 static void
-tell(const struct heritage *h, const struct death *d)
+log_death(const struct heritage *h, const struct death *d)
 {
     char who[32], ran[DEATHS_DOING + 16], heir[96], clients[64], name[PANIC_SIGNAL_NAME], how[64];
     struct log_record r;
-    role(h, d->slot, who);
-    put_doing(h, d->slot, d->doing, ran);
-    put_heir(h, d, heir);
+    role_name(h, d->slot, who);
+    put_command(h, d->slot, d->doing, ran);
+    put_successor(h, d, heir);
     put_clients(h, d, clients);
     panic_log_signal_name(d->signal, name);
     if (d->signal)
         snprintf(how, sizeof how, "was killed by signal %d (%s)", d->signal, name);
     else
         snprintf(how, sizeof how, "exited with status %d", d->status);
-    log_begin(&r, LOG_LEVEL_WARNING, "process %d %s%s: %s%s%s%s", (int)d->pid, how, killer(d), who,
-        ran, heir, clients);
+    log_begin(&r, LOG_LEVEL_WARNING, "process %d %s%s: %s%s%s%s", (int)d->pid, how, killer_text(d),
+        who, ran, heir, clients);
     log_put_said(&r, "died", "%d", (int)d->pid);
     log_put_said(&r, "role", "%s", who);
     log_put_said(&r, d->signal ? "signal" : "status", "%d", d->signal ? d->signal : d->status);
@@ -161,7 +160,7 @@ tell(const struct heritage *h, const struct death *d)
     log_end(&r);
 }
 
-/* Is there an heir that serves, or no use in waiting for one? */
+/* Does a successor serve, or is there no use in waiting for one? */
 static bool
 is_settled(const struct heritage *h, const struct death *d, int64_t now)
 {
@@ -183,7 +182,7 @@ deaths_of_helper(const struct deaths *d, struct report *r, pid_t child)
     char parent[32], who[DEATHS_WHO];
     if (r->crash.frames == 0 || r->crash.pid == child) /* the handler sets frames last */
         return;
-    role(d->heritage, slot_of(d->heritage, r), parent);
+    role_name(d->heritage, slot_of(d->heritage, r), parent);
     snprintf(who, sizeof who, "a helper process of %s", parent);
     if (logs_crashes(d->heritage))
         panic_log(&r->crash, who, "");
@@ -205,7 +204,7 @@ deaths_add(struct deaths *d, const siginfo_t *info, const struct report *r, int6
         .killed_ns = killed_ns,
         .reaped_ns = clock_ns()};
     char who[DEATHS_WHO];
-    copy_doing(r, death.doing);
+    copy_command_name(r, death.doing);
     deaths_who(d->heritage, r, who);
     if (crashed && logs_crashes(d->heritage))
         panic_log(&r->crash, who, death.doing);
@@ -221,14 +220,14 @@ deaths_tell(struct deaths *d, bool all)
     int64_t now = d->n > 0 ? clock_ns() : 0;
     for (unsigned i = 0; i < d->n; i++) {
         if (all || is_settled(d->heritage, &d->waiting[i], now))
-            tell(d->heritage, &d->waiting[i]);
+            log_death(d->heritage, &d->waiting[i]);
         else
             d->waiting[left++] = d->waiting[i];
     }
     d->n = left;
 }
 
-/* ---- the master's own ---------------------------------------------------------------------------
+/* ---- a crash of the master -------------------------------------------------------------------
  */
 
 static const struct heritage *of_master;

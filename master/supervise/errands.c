@@ -24,7 +24,7 @@
 
 #define FILE_MAX (1u << 30)
 
-/* A file that is none could keep the master waiting for ever. */
+/* It refuses other kinds of files, because a pipe could block the master for ever. */
 int
 errands_load(const char *path, struct buf *text)
 {
@@ -52,8 +52,8 @@ errands_load(const char *path, struct buf *text)
     return error;
 }
 
-/* Takes the number of changes off the lines of users. False: what was written has later ones, so there
- * is nothing left to do. */
+/* Removes the count of changes from the front of the users' lines. False: the file has later
+ * changes already, so there is nothing to write. */
 static bool
 is_newest(struct buf *text)
 {
@@ -100,8 +100,8 @@ save_users(const char *path, const struct settings *asked, const struct buf *tex
 }
 
 static int
-do_one(struct control_sh *control, unsigned slot, enum errand_kind kind, const struct options *o,
-    const struct settings *asked)
+run_file_request(struct control_sh *control, unsigned slot, enum errand_kind kind,
+    const struct options *o, const struct settings *asked)
 {
     struct buf text;
     char path[USERS_PATH_MAX];
@@ -130,7 +130,7 @@ do_one(struct control_sh *control, unsigned slot, enum errand_kind kind, const s
     return error;
 }
 
-/* -1: the disk has no limit, or does not tell it. */
+/* -1: the disk has no limit, or does not report it. */
 static long long
 free_bytes(const char *path, uint64_t more)
 {
@@ -148,7 +148,8 @@ has_log_suffix(const char *name)
     return suffix && (strcmp(suffix, ".aof") == 0 || strcmp(suffix, ".rdb") == 0);
 }
 
-/* Of the logs that a rewrite has replaced, which the server deletes when the disk gets full. */
+/* The size of the logs that a rewrite has replaced, which the server deletes when the disk gets
+ * full. */
 static uint64_t
 replaced_bytes(const struct control_sh *control, const struct settings *asked, const char *log)
 {
@@ -171,7 +172,7 @@ replaced_bytes(const struct control_sh *control, const struct settings *asked, c
 
 /* The log's directory may be another mount. */
 static int
-tell_free_disk(const struct control_sh *control, unsigned slot, const struct settings *asked)
+answer_free_disk(const struct control_sh *control, unsigned slot, const struct settings *asked)
 {
     struct stat folder, log_folder;
     const char *dir = settings_text(asked, PARAM_DIR);
@@ -187,7 +188,7 @@ tell_free_disk(const struct control_sh *control, unsigned slot, const struct set
 }
 
 static void
-tell(enum errand_kind kind, int error, const char *path)
+log_file_request(enum errand_kind kind, int error, const char *path)
 {
     static const char *const names[] = {[ERRAND_REWRITE] = "CONFIG REWRITE",
         [ERRAND_REWRITE_ALL] = "CONFIG REWRITE (all settings)",
@@ -218,13 +219,13 @@ errands_do(struct control_sh *control, const struct options *o, const struct set
             continue;
         }
         if (kind == ERRAND_FREE_DISK) {
-            order_answer(order, last.number, (unsigned)tell_free_disk(control, slot, asked));
+            order_answer(order, last.number, (unsigned)answer_free_disk(control, slot, asked));
             continue;
         }
-        int error = do_one(control, slot, kind, o, asked);
+        int error = run_file_request(control, slot, kind, o, asked);
         carried_note(control);
         users_path(asked, path);
-        tell(kind, error, kind <= ERRAND_REWRITE_ALL ? control->config_file : path);
+        log_file_request(kind, error, kind <= ERRAND_REWRITE_ALL ? control->config_file : path);
         order_answer(order, last.number, (unsigned)error);
     }
 }

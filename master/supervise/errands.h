@@ -1,7 +1,8 @@
-/* errands.h - what the master does for workers with the files of the configuration
- * (server/errand.h).
+/* errands.h - carries out the workers' requests to the master (server/errand.h): CONFIG REWRITE,
+ * ACL SAVE, ACL LOAD, host lookups and the free disk space.
  *
- * Process: master. Locks: none. Fails: answered, and told in the log.
+ * Process: master. Locks: none. Fails: the worker gets an errno; the log has failures of the three
+ * commands.
  */
 #ifndef KVSTASH_MASTER_ERRANDS_H
 #define KVSTASH_MASTER_ERRANDS_H
@@ -10,9 +11,9 @@
 #include "master/settings/settings.h"
 #include "runtime/server/control.h"
 
-/* Adds a regular file's bytes. 0, or why not, as an errno. */
+/* Appends a regular file's bytes. Returns 0 or an errno. */
 int errands_load(const char *path, struct buf *text);
-/* Does what was asked for since the last time. `asked`: what files and options said last. */
+/* Carries out all open requests. `asked`: the settings that files and options gave last. */
 void errands_do(struct control_sh *control, const struct options *o, const struct settings *asked);
 
 #endif

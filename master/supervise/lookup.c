@@ -15,14 +15,14 @@
 
 #define LOOKUP_S 30
 
-/* Who asks for a slot, and for which of its errands. */
+/* For each slot, the child that does the lookup, and the number of its order. */
 static struct {
     uint64_t number;
     pid_t pid;
 } under_way[SHM_SLOTS_MAX];
 
 static _Noreturn void
-ask(struct order_sh *order, unsigned slot, uint64_t number, pid_t master)
+lookup_child_main(struct order_sh *order, unsigned slot, uint64_t number, pid_t master)
 {
     struct buf name, addresses;
     prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -46,7 +46,7 @@ lookup_host(struct order_sh *order, unsigned slot)
     if (under_way[slot].number != number) {
         pid_t master = getpid(), pid = fork();
         if (pid == 0)
-            ask(order, slot, number, master);
+            lookup_child_main(order, slot, number, master);
         under_way[slot].number = number;
         under_way[slot].pid = pid;
     }

@@ -1,8 +1,8 @@
-/* lookup.h - names of hosts for workers (ERRAND_FIND_HOST).
+/* lookup.h - resolves host names for workers (ERRAND_FIND_HOST).
  *
- * A name server may take its time, for which the master does not wait: a process of its own asks.
+ * A name server may be slow, and the master must not wait, so a child process asks.
  *
- * Process: master. Locks: none. Fails: the errand is answered with EHOSTUNREACH, also if that
+ * Process: master. Locks: none. Fails: the request is answered with EHOSTUNREACH, also if that
  * process dies.
  */
 #ifndef KVSTASH_MASTER_LOOKUP_H
@@ -10,7 +10,7 @@
 
 struct order_sh;
 
-/* Has the slot's errand done, which this order is; to be called again until it is answered. */
+/* Starts or checks the lookup for this slot's order. Call it again until the order is answered. */
 void lookup_host(struct order_sh *order, unsigned slot);
 
 #endif

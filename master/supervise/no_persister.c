@@ -66,7 +66,7 @@ fail_saves(struct control_sh *c, bool ends)
         order_answer(save, order_last(save).number, 1);
 }
 
-/* Reads that wait for the disk go on once their worker sees the error. */
+/* Reads that wait for the disk continue once their worker sees the error. */
 static void
 fail_log(const struct heritage *h, struct control_sh *c)
 {

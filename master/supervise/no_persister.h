@@ -1,4 +1,4 @@
-/* no_persister.h - what the master does while no persister can start.
+/* no_persister.h - reports failed saves while no persister can start.
  *
  * Only the persister reports that a save has failed. If none gets as far as its loop, for example
  * under a limit on processes, the master reports that in its place after five seconds. As after any
@@ -14,11 +14,11 @@
 
 #include "master/supervise/children.h"
 
-/* Each turn of the loop. Returns why no persister has started for those seconds, or NULL. The text
- * lies in the region. */
+/* Call it in each round of the loop. Returns why no persister has started for those seconds, or
+ * NULL. The text lies in the region. */
 const char *no_persister_reason(const struct children *c);
-/* Each turn while the server is ready, with that result. A shutdown (`ends`) keeps waiting for its
- * save, as ending.h says. */
+/* Call it in each round while the server is ready, with that result. A shutdown (`ends`) keeps
+ * waiting for its save, as ending.h says. */
 void no_persister_report(const struct heritage *h, const char *reason, bool ends);
 
 #endif

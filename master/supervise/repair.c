@@ -14,7 +14,7 @@
 #define SECOND_NS 1000000000LL
 #define HAND_OVER_MS 10000
 #define UNLINKED_NS (5 * SECOND_NS) /* then a replica stops waiting for its primary */
-#define REST_FACTOR 4               /* after a load, none for so many times as long */
+#define REST_FACTOR 4               /* the pause after a load, in multiples of its duration */
 #define PAUSE_MIN_NS (5 * SECOND_NS)
 #define PAUSE_MAX_NS (3600 * SECOND_NS)
 
@@ -45,7 +45,7 @@ awaits_full_sync(struct repair *r, const struct control_sh *c)
     return clock_ns() - r->linked_ns < UNLINKED_NS;
 }
 
-/* Where no other server helps, the append-only file does. */
+/* If no other server can help, the server loads its append-only file. */
 static void
 try_remedy(struct repair *r, const struct heritage *h, const struct control_sh *c)
 {
@@ -59,8 +59,9 @@ try_remedy(struct repair *r, const struct heritage *h, const struct control_sh *
         pause_tries(r);
 }
 
-/* A save that has failed for the damage must not keep writes refused. If the new data are damaged
- * again at once, clients are better off with a shard that is off than with one load after another. */
+/* A save that has failed because of the damage must not keep writes refused. If the new data are
+ * damaged again at once, clients are better off with a shard that is off than with one load after
+ * another. */
 static void
 end_repair(struct repair *r, struct control_sh *c)
 {

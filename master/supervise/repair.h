@@ -1,8 +1,8 @@
-/* repair.h - the master's part when the region is damaged (shm/shm_damage.h).
+/* repair.h - starts the repair of a damaged region (shm/shm_damage.h).
  *
- * It logs the damage, and starts the remedy (replication/replica/remedy.h): a handover, or a load
- * of the append-only file (persist/reread.h). A replica asks for its full sync by itself. The data
- * are replaced in the running server, so connections, users, scripts and parameters stay.
+ * The master logs the damage, and starts the remedy (replication/replica/remedy.h): a handover, or
+ * a load of the append-only file (persist/reread.h). A replica asks for its full sync by itself.
+ * The data are replaced in the running server, so connections, users, scripts and parameters stay.
  *
  * Process: master. Locks: none. Fails: it tries again after growing pauses, because clients wait
  * during each try.
@@ -13,7 +13,7 @@
 #include "master/supervise/away.h"
 #include "runtime/server/heritage.h"
 
-/* Zeros at first. */
+/* The caller zeroes it first. */
 struct repair {
     bool is_logged;
     int64_t loading_ns; /* when the last try ordered a load; 0: it did not */

@@ -17,7 +17,7 @@
 #include "shm/alloc/shm_headroom.h"
 #include "shm/alloc/shm_span.h"
 
-/* Data need room beside them: to move, and for a transaction's old content. */
+/* Data need spare room: to move, and for a transaction's old content. */
 #define SPARE_PART 8u
 #define SPARE_EXTENTS 4u
 #define FRAGMENTED_PART 2u
@@ -25,15 +25,15 @@
 #define REHEARSAL_LOOKS 100u /* 4 of the 10 seconds that a rehearsal has */
 #define REHEARSAL_PAUSE_US 40000
 
-static int64_t size; /* as it was looked at last */
+static int64_t size; /* region-size, as it was last applied */
 
 static unsigned long
-mb(uint64_t bytes)
+megabytes(uint64_t bytes)
 {
     return (unsigned long)(bytes >> 20);
 }
 
-/* For a region-size, where 0 means all that the machine allows. */
+/* The extents for a region-size, where 0 means all that the machine allows. */
 static uint64_t
 extents_for(const struct shm_region *r, uint64_t wanted)
 {
@@ -49,7 +49,7 @@ set_load_ceiling(const struct shm_region *r, struct control_sh *control)
     borrow_set_ceiling(control, size ? MIN(by_size, most) : most);
 }
 
-/* Writers who wait for a larger one need not wait for the housekeeper. */
+/* A larger limit applies at once, so that waiting writers need not wait for the housekeeper. */
 static void
 set_limit(struct shm_region *r, struct control_sh *control, uint64_t extents)
 {
@@ -60,8 +60,8 @@ set_limit(struct shm_region *r, struct control_sh *control, uint64_t extents)
     set_load_ceiling(r, control);
 }
 
-/* What the memory limit leaves of the region's former size. Others may fill its file system for a
- * moment, so that does not count. */
+/* The part of the region's former size that the memory limit allows. Others may fill its file
+ * system for a moment, so that does not count. */
 static uint64_t
 extents_within_limit(const struct shm_region *r, const struct control_sh *control)
 {
@@ -91,9 +91,9 @@ resize_begin(
         set_limit(h->region, control, atomic_load(&h->region->header->allowed_extents));
 }
 
-/* ---- what cannot be -------------------------------------------------------------------------- */
+/* ---- refusals -------------------------------------------------------------------------------- */
 
-/* The least that the data fit into, with room below their limit. */
+/* The smallest size into which the data fit, with room below their limit. */
 static uint64_t
 least_bytes(const struct shm_region *r, const struct config_sh *wish)
 {
@@ -114,17 +114,17 @@ refuse_size(const struct shm_region *r, const struct config_sh *wish, uint64_t b
     uint64_t made = shm_region_bytes(r, r->header->extents), machine = limits_room(r).bytes;
     uint64_t least = least_bytes(r, wish);
     if (bytes < least)
-        snprintf(why, sizeof why, "the data need at least %lumb", mb(least) + 1);
+        snprintf(why, sizeof why, "the data need at least %lumb", megabytes(least) + 1);
     else if (bytes > machine)
         snprintf(why, sizeof why,
             "there are only %lumb for the region: enlarge its file system or raise the cgroup "
             "memory limit",
-            mb(machine));
+            megabytes(machine));
     else if (bytes > made)
         snprintf(why, sizeof why,
             "the region was made with room for %lumb: shut the server down cleanly and start it "
             "with this size",
-            mb(made));
+            megabytes(made));
     else
         return NULL;
     return why;
@@ -167,8 +167,8 @@ resize_rehearse(const struct shm_region *r, const struct config_sh *c, struct sh
     snprintf(e->text, sizeof e->text,
         "the data need region-size %lumb in this version, and would have %lumb (the machine allows "
         "%lumb): raise region-size or delete keys, then upgrade again",
-        mb(shm_region_bytes(r, needed)) + 1, mb(shm_region_bytes(r, then)),
-        mb(limits_room(r).bytes));
+        megabytes(shm_region_bytes(r, needed)) + 1, megabytes(shm_region_bytes(r, then)),
+        megabytes(limits_room(r).bytes));
     return false;
 }
 
@@ -224,7 +224,7 @@ resize_refusal(const struct heritage *h, const struct control_sh *control,
     return why;
 }
 
-/* ---- what is ------------------------------------------------------------------------------------ */
+/* ---- changes --------------------------------------------------------------------------------- */
 
 void
 resize_count(
@@ -263,7 +263,8 @@ resize_follow_limit(struct shm_region *r, struct control_sh *control)
     if (change == LIMITS_LOWERED)
         log_warning("the memory limit was lowered to %lu MB, which leaves the region %lu MB; "
                     "if the data take more, delete keys or raise the limit",
-            mb(atomic_load(&control->budget.limit)), mb(shm_region_bytes(r, extents)));
+            megabytes(atomic_load(&control->budget.limit)),
+            megabytes(shm_region_bytes(r, extents)));
     set_limit_until_former(r, control, extents);
 }
 

@@ -1,17 +1,16 @@
-/* resize.h - region-size and workers change while the server runs.
+/* resize.h - changes region-size and workers while the server runs.
  *
  * The region has addresses for all memory of the machine, so its size is only a limit, which the
- * housekeeper keeps (housekeeper/region_size.h). A load may exceed it (runtime/memory/borrow.h), by
- * half of the reserve and an eighth of region-size at most.
+ * housekeeper enforces (housekeeper/region_size.h). A load may exceed it (runtime/memory/borrow.h),
+ * by half of the reserve and an eighth of region-size at most.
  *
- * Each worker has a place, with sockets that all processes inherit. If there are enough, a change
- * needs nothing of the master: workers beyond the number give their clients to the others
- * (worker/moves.h). More places come with the next program in this process, which may be the same
- * one (upgrade.h): clients wait for a moment. So a place that is there stays until the server is
- * restarted.
+ * Each worker has a slot, with sockets that all processes inherit. If there are enough slots, the
+ * master has nothing to do: workers beyond the new number give their clients to the others
+ * (worker/moves.h). More slots need an upgrade in place, perhaps to the same program (upgrade.h),
+ * during which clients wait for a moment. So a slot stays until the server is restarted.
  *
- * Process: master. Locks: none. Fails: what cannot be is refused by CONFIG SET, and done as far as
- * it can be where a file says it.
+ * Process: master. Locks: none. Fails: CONFIG SET refuses an impossible value; a value from a file
+ * is applied as far as possible.
  */
 #ifndef KVSTASH_MASTER_RESIZE_H
 #define KVSTASH_MASTER_RESIZE_H
@@ -21,17 +20,17 @@
 #include "runtime/server/control.h"
 #include "runtime/server/heritage.h"
 
-/* The server starts by these parameters. found: with a region from before. */
+/* Applies the parameters of the start. found: the region existed before. */
 void resize_begin(
     const struct heritage *h, struct control_sh *control, const struct config_sh *c, bool found);
-/* Could it change to the wish? NULL: good; else why not, in CONFIG SET's words, and which parameter
- * is at fault. */
+/* Checks the proposed values. Returns NULL, or the reason in CONFIG SET's words; then *id is the
+ * parameter at fault. */
 const char *resize_refusal(const struct heritage *h, const struct control_sh *control,
     const struct config_sh *wish, int *id);
 /* Could this program, with these parameters, serve the data of a running server? Only reads the
  * region. False: e names the region-size that they need. */
 bool resize_rehearse(const struct shm_region *r, const struct config_sh *c, struct shm_error *e);
-/* The parameters are in force. */
+/* Applies region-size, once the parameters are in force. */
 void resize_take(
     const struct heritage *h, struct control_sh *control, const struct config_sh *live);
 
@@ -39,14 +38,14 @@ void resize_take(
  * the size that it had, but no further: tools also raise limits for moments. */
 void resize_follow_limit(struct shm_region *r, struct control_sh *control);
 
-/* Makes places for so many workers and offload workers (server/offload.h), and no fewer than the program `before`
- * had; `most`: the region has no slots for more. */
+/* Sets the number of slots for these workers and offload workers (server/offload.h): at least
+ * `before`, which the previous program had, and at most `most`, which the region has. */
 void resize_count(
     struct heritage *h, unsigned workers, unsigned offloads, unsigned before, unsigned most);
 
-/* How many workers serve, */
+/* How many workers serve. */
 unsigned resize_workers(const struct heritage *h, const struct control_sh *control);
-/* and for how many there are to be places; 0: there are enough. */
+/* How many worker slots the parameter needs; 0: there are enough. */
 unsigned resize_places(const struct heritage *h, const struct control_sh *control);
 
 /* How many workers fit into this region beside the other lasting processes and one indexer. */

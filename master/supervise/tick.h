@@ -1,4 +1,5 @@
-/* tick.h - how long the master waits for events, and when the server dozes (runtime/server/doze.h).
+/* tick.h - decides how long the master waits for events, and when the server dozes
+ * (runtime/server/doze.h).
  *
  * Process: master. Locks: none. Crash: a start ends the doze.
  */
@@ -10,14 +11,14 @@
 
 #include "runtime/server/heritage.h"
 
-/* Begins with zeros. */
+/* The caller zeroes it first. */
 struct tick {
     int64_t active_ns; /* when the master last saw activity */
     bool dozes;
 };
 
-/* Before each wait, which must include h->doze_timer. `is_active`: the master itself has had an
- * event, or has something under way. Returns the longest wait in milliseconds. */
+/* Call it before each wait, which must include h->doze_timer. `is_active`: the master itself has
+ * had an event, or has something under way. Returns the longest wait in milliseconds. */
 int tick_next(struct tick *t, const struct heritage *h, bool is_active);
 
 #endif

@@ -18,12 +18,12 @@
 
 #define EVENTS 64
 
-static int watch = -1; /* an epoll instance with the listeners of these places */
+static int watch = -1; /* an epoll instance with the listeners of these slots */
 static bool watched[SHM_SLOTS_MAX];
 
-/* Begins anew: a listener that is none any more cannot be taken out by its number. */
+/* Drops the whole epoll instance, because a replaced listener cannot be removed by its number. */
 static void
-forget(void)
+drop_epoll(void)
 {
     if (watch >= 0)
         close(watch);
@@ -32,7 +32,7 @@ forget(void)
 }
 
 static void
-add(const struct heritage *h, unsigned slot)
+watch_listeners(const struct heritage *h, unsigned slot)
 {
     if (watch < 0)
         watch = epoll_create1(EPOLL_CLOEXEC);
@@ -46,7 +46,7 @@ add(const struct heritage *h, unsigned slot)
 }
 
 static void
-take_out(const struct heritage *h, unsigned slot)
+unwatch_listeners(const struct heritage *h, unsigned slot)
 {
     for (unsigned i = 0; i < h->addresses; i++)
         if (h->listener[slot * h->addresses + i] >= 0)
@@ -54,7 +54,8 @@ take_out(const struct heritage *h, unsigned slot)
     watched[slot] = false;
 }
 
-/* Is nobody there, and nobody wanted? A connection may have been given to the worker while it ended. */
+/* Is the slot empty, and no worker wanted there? Otherwise this has it filled. A connection may
+ * have been handed to the worker while it exited. */
 static bool
 is_vacant(
     const struct heritage *h, const struct control_sh *control, unsigned slot, unsigned workers)
@@ -73,12 +74,13 @@ vacant_look(const struct heritage *h, const struct control_sh *control)
     unsigned n = 0, workers = resize_workers(h, control);
     for (unsigned slot = 0; slot < heritage_workers(h); slot++) {
         bool vacant = is_vacant(h, control, slot, workers);
-        /* an offload worker accepts nobody, if it has listeners of an earlier program at all */
+        /* an offload worker accepts no clients, even if its slot has listeners of an earlier
+         * program */
         bool serves = !vacant && !heritage_is_offload(h, slot);
         if (!serves && !watched[slot])
-            add(h, slot);
+            watch_listeners(h, slot);
         else if (serves && watched[slot])
-            take_out(h, slot);
+            unwatch_listeners(h, slot);
         n += vacant;
     }
     return n;
@@ -141,7 +143,7 @@ vacant_serve(const struct heritage *h, const struct control_sh *control)
         unsigned place = (unsigned)e[i].data.u64;
         bool tls = place % h->addresses >= h->clear;
         if (h->listener[place] < 0 || !ports_hand_on(h, control, h->listener[place], tls)) {
-            forget();
+            drop_epoll();
             return;
         }
     }

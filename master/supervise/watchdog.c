@@ -1,9 +1,10 @@
-/* watchdog.c - who is stuck and in the way (see watchdog.h).
+/* watchdog.c - see watchdog.h.
  *
- * The idea: a child's loop raises the progress word of its slot, so a word that stands still for too long means a child that is
- * stopped or runs in circles. That alone harms nobody; it is killed only if it also holds what others need, and one child a look,
- * since the death of one may free the others. If the master itself looked late, all counting begins anew: what stopped it may
- * have stopped them. To kill is children.c's job.
+ * A child's loop raises the progress word of its slot. If the word stays the same for too long, the
+ * child is stopped or in an endless loop. That alone harms nobody, so it is killed only if it also
+ * holds what others need. Each check names one child at most, since its death may free the others.
+ * If the master itself was late, all counting starts again, because the same cause may have stopped
+ * the children. children.c does the killing.
  */
 #include "master/supervise/watchdog.h"
 
@@ -28,18 +29,16 @@
 
 #define MS 1000000LL
 #define LATE_NS                                                                                    \
-    (1000 *                                                                                        \
-        MS) /* between two looks: the master was stopped or starved, and so may others have been */
+    (1000 * MS) /* between two checks: the master was stopped or starved, perhaps others too */
 #define STILL_NS                                                                                   \
-    (400 *                                                                                         \
-        MS) /* without a turn of its loop, whose timer is a quarter of that: new clients are not left to it */
-#define RAN_PART                                                                                   \
-    4 /* of the timeout: so much processor time without a sign is too much, however long it took to get it */
+    (400 * MS) /* without a turn of a worker's loop (four timer periods): others accept for it */
+#define RAN_PART 4        /* of the timeout: so much processor time without progress means stuck */
 #define EPOCHS_BEHIND 20u /* an epoch word that is older holds memory back */
 
-/* The thread that holds a robust lock, 0: none. Of a child only the main thread takes locks, and its id is the process's. */
+/* The thread that holds a robust lock, 0: none. In a child only the main thread takes locks, and
+ * its id is the process's. */
 static uint32_t
-holder(const pthread_mutex_t *m)
+lock_holder(const pthread_mutex_t *m)
 {
     return (uint32_t)m->__data.__lock & FUTEX_TID_MASK;
 }
@@ -59,20 +58,20 @@ static bool
 holds_lock(const struct shm_region *r, uint32_t tid)
 {
     for (unsigned id = 0; id < r->nshards + SHM_REGISTRIES; id++)
-        if (holder(&shm_lock_at(r, id)->mutex) == tid)
+        if (lock_holder(&shm_lock_at(r, id)->mutex) == tid)
             return true;
     for (unsigned i = 0; i < r->nslots; i++)
-        if (holder(&shm_region_journal(r, i)->recover) == tid)
+        if (lock_holder(&shm_region_journal(r, i)->recover) == tid)
             return true;
     return false;
 }
 
-/* Damage can send a process round in circles. */
+/* Damaged data can cause an endless loop. */
 static void
 suspect_shards(struct shm_region *r, uint32_t tid)
 {
     for (unsigned shard = 0; shard < r->nshards; shard++)
-        if (holder(&r->locks[shard].mutex) == tid)
+        if (lock_holder(&r->locks[shard].mutex) == tid)
             shm_damage_suspect(r, shard, SHM_SUSPECT_CRASH);
 }
 
@@ -88,13 +87,13 @@ memory_is_short(const struct shm_region *r)
 
 /* Are there records that the persister has not dealt with? Their writers will wait for it. */
 static bool
-log_waits(const struct shm_region *r)
+log_has_backlog(const struct shm_region *r)
 {
     return shm_ring_logging(r) && shm_ring_has_records(r);
 }
 
 static bool
-in_the_way(const struct watchdog *w, unsigned slot)
+blocks_others(const struct watchdog *w, unsigned slot)
 {
     const struct shm_region *r = w->heritage->region;
     const struct shm_slot_sh *s = &r->slots[slot];
@@ -105,25 +104,25 @@ in_the_way(const struct watchdog *w, unsigned slot)
     if (atomic_load(&s->kind) == SHM_PROC_HOUSEKEEPER &&
         atomic_load(&r->header->commit_wanted) != w->slot[slot].commit_wanted)
         return true;
-    if (atomic_load(&s->kind) == SHM_PROC_PERSISTER && log_waits(r))
+    if (atomic_load(&s->kind) == SHM_PROC_PERSISTER && log_has_backlog(r))
         return true;
     if (epoch != SHM_EPOCH_QUIESCENT && atomic_load(&r->header->epoch) - epoch > EPOCHS_BEHIND &&
         memory_is_short(r))
         return true;
-    return holds_lock(r, holder(&s->life)) || long_read_runs(r->shared, slot) ||
+    return holds_lock(r, lock_holder(&s->life)) || long_read_runs(r->shared, slot) ||
         long_queue_has_tickets(r->shared, slot);
 }
 
-/* Begins to count anew if the slot has changed. */
+/* Restarts the count if the slot has changed. */
 static bool
-has_moved(struct watchdog *w, unsigned slot, int64_t when_ns)
+has_progressed(struct watchdog *w, unsigned slot, int64_t when_ns)
 {
     const struct shm_region *r = w->heritage->region;
     const struct shm_slot_sh *s = &r->slots[slot];
     struct watchdog_slot *seen = &w->slot[slot];
     struct watchdog_slot is = {.progress = atomic_load(&s->progress),
         .state = atomic_load(&s->state),
-        .owner = holder(&s->life),
+        .owner = lock_holder(&s->life),
         .commit_wanted = seen->commit_wanted,
         .since_ns = seen->since_ns,
         .ran_ms = seen->ran_ms};
@@ -148,7 +147,7 @@ ran_ms(uint32_t pid, char *state)
     if (f)
         fclose(f);
     text[n] = '\0';
-    const char *behind_name = strrchr(text, ')'); /* which may hold anything */
+    const char *behind_name = strrchr(text, ')'); /* the name may contain any bytes */
     if (!behind_name ||
         sscanf(behind_name + 1, " %c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %lu %lu", state, &user,
             &kernel) != 3)
@@ -156,9 +155,9 @@ ran_ms(uint32_t pid, char *state)
     return (int64_t)(user + kernel) * 1000 / sysconf(_SC_CLK_TCK);
 }
 
-/* Did it want to run all the time, and get too few turns to show whether it moves? */
+/* Was it runnable all the time, but got too little processor time to show progress? */
 static bool
-had_no_turn(struct watchdog_slot *seen, int64_t timeout_ms, char *state)
+was_starved(struct watchdog_slot *seen, int64_t timeout_ms, char *state)
 {
     *state = '?';
     int64_t ran = ran_ms(seen->owner, state);
@@ -166,10 +165,10 @@ had_no_turn(struct watchdog_slot *seen, int64_t timeout_ms, char *state)
         ran - seen->ran_ms < timeout_ms / RAN_PART;
 }
 
-/* When did a slot move that has moved since the look before? In a doze that look is long ago, and
- * only timers run, which leave a heartbeat. */
+/* When did a slot change that has changed since the previous check? In a doze that check was long
+ * ago, and only timers run, which leave a heartbeat. */
 static int64_t
-moved_ns(const struct watchdog *w, unsigned slot, int64_t before_ns, int64_t now)
+progress_time_ns(const struct watchdog *w, unsigned slot, int64_t before_ns, int64_t now)
 {
     const struct shm_region *r = w->heritage->region;
     if (!doze_is_on(r->shared) || now - before_ns > LATE_NS)
@@ -185,18 +184,18 @@ watchdog_look(struct watchdog *w, int64_t timeout_ms, char *state)
     w->looked_ns = now;
     for (unsigned s = 0; s < w->slots; s++) {
         if (late)
-            w->slot[s].owner = 0; /* judge nobody: as if it had just moved */
+            w->slot[s].owner = 0; /* judge nobody: count it as a change */
         struct watchdog_slot *seen = &w->slot[s];
         /* An idle child stands still between its timers, and reading /proc is expensive. */
-        if (has_moved(w, s, moved_ns(w, s, before_ns, now)) ||
+        if (has_progressed(w, s, progress_time_ns(w, s, before_ns, now)) ||
             now - seen->since_ns < timeout_ms * MS / RAN_PART)
             continue;
         if (seen->ran_ms < 0)
             seen->ran_ms = ran_ms(seen->owner, state);
-        if (now - seen->since_ns < timeout_ms * MS || !in_the_way(w, s) ||
-            had_no_turn(seen, timeout_ms, state))
+        if (now - seen->since_ns < timeout_ms * MS || !blocks_others(w, s) ||
+            was_starved(seen, timeout_ms, state))
             continue;
-        seen->since_ns = now; /* and one at a time */
+        seen->since_ns = now; /* one child at a time */
         suspect_shards(w->heritage->region, seen->owner);
         return (pid_t)seen->owner;
     }
@@ -207,7 +206,7 @@ bool
 watchdog_suspects_any(const struct watchdog *w)
 {
     for (unsigned s = 0; s < w->slots; s++)
-        if (w->slot[s].ran_ms >= 0 && in_the_way(w, s))
+        if (w->slot[s].ran_ms >= 0 && blocks_others(w, s))
             return true;
     return false;
 }
@@ -227,10 +226,10 @@ watchdog_orphan(struct watchdog *w, int64_t timeout_ms)
     return true;
 }
 
-/* A worker that runs something long, is stopped, or is dead without an heir yet, accepts nobody. For one that has ended in order the
- * master does (vacant.h). */
+/* A worker accepts no clients while it runs a long command, is stopped, or is dead without a
+ * successor. The master accepts for one that has exited cleanly (vacant.h). */
 static bool
-stands_still(const struct watchdog *w, unsigned slot, int64_t now)
+is_stalled(const struct watchdog *w, unsigned slot, int64_t now)
 {
     return atomic_load(&w->heritage->region->slots[slot].state) != SHM_PROC_VACANT &&
         doze_heartbeat_age_ns(w->heritage->region, slot, now) > STILL_NS;
@@ -243,9 +242,9 @@ watchdog_queues(const struct watchdog *w)
     bool any = false;
     unsigned accepting = heritage_workers(w->heritage) - w->heritage->offloads;
     for (unsigned s = 0; s < accepting && !any; s++)
-        any = stands_still(w, s, now);
+        any = is_stalled(w, s, now);
     for (unsigned s = 0; s < accepting && any; s++)
-        if (!stands_still(w, s, now))
+        if (!is_stalled(w, s, now))
             process_want(w->heritage, s, SHM_PROC_WANTED_DRAIN);
 }
 
@@ -253,7 +252,7 @@ bool
 watchdog_owns_slot(const struct watchdog *w, pid_t pid)
 {
     for (unsigned s = 0; s < w->slots; s++)
-        if (holder(&w->heritage->region->slots[s].life) == (uint32_t)pid)
+        if (lock_holder(&w->heritage->region->slots[s].life) == (uint32_t)pid)
             return true;
     return false;
 }
