@@ -1,4 +1,4 @@
-/* shm_check_part.h - the region check (shm_check.h) for one shard, or for a piece of one.
+/* shm_check_part.h - runs the region check (shm_check.h) on one shard, or on a part of one.
  *
  * Process: any. Locks: the shard's, needed. Crash: reads only. Fails: in `result`.
  */
@@ -25,7 +25,7 @@ struct shm_check_part {
      * ends the check, and is the only answer if the shard has changed. May be NULL. */
     bool (*goes_on)(void *arg);
     void *arg;
-    struct shm_check_result result; /* zeros at first; the functions add to it */
+    struct shm_check_result result; /* the caller zeroes it; the functions add to it */
 };
 
 /* ---- a shard ---- */
@@ -60,8 +60,8 @@ struct shm_seq_range;
 bool shm_check_leaf_of_key(struct shm_check_part *p, const struct shm_seq_sh *sh, uint64_t key,
     struct shm_seq_range *found);
 
-/* Does a lookup of the key at `position` come by this slot of a bucket, and by no other slot with
- * that key? The segment's head is sound. */
+/* Does a lookup of the key at `position` reach this slot of a bucket, and no other slot with that
+ * key? The segment's head is sound. */
 bool shm_check_is_found(const struct shm_region *r, const struct shm_segment_sh *s, unsigned bucket,
     uint64_t slot, uint64_t position);
 

@@ -8,15 +8,16 @@
 
 #define fault(c, ...) shm_check_fault((c)->result, __VA_ARGS__)
 
-/* How a subtree is looked at. */
-enum look {
+/* How strictly a subtree is checked. */
+enum check_mode {
     WHOLE,  /* its blocks are its own, and its counts hold */
-    PARTS,  /* its own, but it is taken apart */
-    FROZEN, /* its blocks are others' */
+    PARTS,  /* it owns its blocks, but is being freed */
+    FROZEN, /* others own its blocks */
 };
 
 static void *
-block(const struct shm_check_seq *c, enum look look, shm_off off, size_t n, const char *what)
+reach_block(
+    const struct shm_check_seq *c, enum check_mode look, shm_off off, size_t n, const char *what)
 {
     if (look != FROZEN)
         return c->reach(c->arg, off, n, what);
@@ -28,9 +29,9 @@ block(const struct shm_check_seq *c, enum look look, shm_off off, size_t n, cons
 }
 
 static uint64_t
-check_leaf(const struct shm_check_seq *c, enum look look, shm_off off)
+check_leaf(const struct shm_check_seq *c, enum check_mode look, shm_off off)
 {
-    const struct shm_leaf_sh *leaf = block(c, look, off, sizeof *leaf, "leaf");
+    const struct shm_leaf_sh *leaf = reach_block(c, look, off, sizeof *leaf, "leaf");
     if (!leaf)
         return 0;
     const bool skips = c->skips_elements && !leaf->refers;
@@ -43,7 +44,7 @@ check_leaf(const struct shm_check_seq *c, enum look look, shm_off off)
 }
 
 static bool
-is_node(const struct shm_seq_node_sh *n, unsigned level, size_t room, enum look look)
+is_node(const struct shm_seq_node_sh *n, unsigned level, size_t room, enum check_mode look)
 {
     return n->magic == SHM_SEQ_MAGIC && n->level >= 1 && n->level <= SHM_SEQ_LEVELS &&
         (level == 0 || n->level == level) && n->words <= SHM_SEQ_WORDS && n->n <= n->room &&
@@ -52,7 +53,7 @@ is_node(const struct shm_seq_node_sh *n, unsigned level, size_t room, enum look 
 }
 
 static int
-compare(const uint64_t *a, const uint64_t *b, unsigned words)
+compare_keys(const uint64_t *a, const uint64_t *b, unsigned words)
 {
     for (unsigned i = 0; i < words; i++)
         if (a[i] != b[i])
@@ -60,22 +61,23 @@ compare(const uint64_t *a, const uint64_t *b, unsigned words)
     return 0;
 }
 
-/* The keys of a node's children ascend from the node's own on (NULL: nothing stands in front of it). */
+/* The keys of a node's children ascend from the node's own on (NULL: it has no lower bound). */
 static bool
 is_ordered(const struct shm_seq_node_sh *n, const uint64_t *key)
 {
     for (unsigned i = 1; i < n->n; key = shm_seq_key(n, i++))
-        if (key && compare(key, shm_seq_key(n, i), n->words) > 0)
+        if (key && compare_keys(key, shm_seq_key(n, i), n->words) > 0)
             return false;
     return true;
 }
 
-/* What is below has so many elements, and as many leaves as are added to *leaves. Level 0: any. */
+/* Checks a subtree, returns its number of elements, and adds its number of leaves to *leaves. Level
+ * 0 accepts any level. */
 static uint64_t
-check_below(const struct shm_check_seq *c, enum look look, shm_off off, unsigned level,
+check_subtree(const struct shm_check_seq *c, enum check_mode look, shm_off off, unsigned level,
     const uint64_t *key, uint64_t *leaves)
 {
-    const struct shm_seq_node_sh *n = block(c, look, off, sizeof *n, "node");
+    const struct shm_seq_node_sh *n = reach_block(c, look, off, sizeof *n, "node");
     if (!n)
         return 0;
     if (!is_node(n, level, shm_block_size(c->region, off), look)) {
@@ -88,7 +90,7 @@ check_below(const struct shm_check_seq *c, enum look look, shm_off off, unsigned
     for (unsigned i = 0; i < n->n; i++) {
         const uint64_t *own = i > 0 ? shm_seq_key(n, i) : key;
         shm_off child = shm_seq_children(n)[i];
-        uint64_t count = n->level > 1 ? check_below(c, look, child, n->level - 1u, own, &below)
+        uint64_t count = n->level > 1 ? check_subtree(c, look, child, n->level - 1u, own, &below)
                                       : check_leaf(c, look, child);
         below += n->level == 1;
         if (look != PARTS && count != shm_seq_counts(n)[i])
@@ -107,14 +109,14 @@ check_below(const struct shm_check_seq *c, enum look look, shm_off off, unsigned
 }
 
 static void
-check(const struct shm_check_seq *c, enum look look, const struct shm_seq_sh *sh)
+check_sequence(const struct shm_check_seq *c, enum check_mode look, const struct shm_seq_sh *sh)
 {
     unsigned levels = shm_seq_levels(sh);
     uint64_t leaves = 0, count = 0;
     if (levels > SHM_SEQ_LEVELS)
         fault(c, "shard %u: a sequence has %u levels", c->shard, levels);
     else if (sh->root)
-        count = levels ? check_below(c, look, shm_seq_root(sh), levels, NULL, &leaves)
+        count = levels ? check_subtree(c, look, shm_seq_root(sh), levels, NULL, &leaves)
                        : check_leaf(c, look, shm_seq_root(sh));
     if (count != sh->count)
         fault(c, "shard %u: a sequence counts %lu elements, has %lu", c->shard,
@@ -124,13 +126,13 @@ check(const struct shm_check_seq *c, enum look look, const struct shm_seq_sh *sh
 void
 shm_check_seq(const struct shm_check_seq *c, const struct shm_seq_sh *sh)
 {
-    check(c, WHOLE, sh);
+    check_sequence(c, WHOLE, sh);
 }
 
 void
 shm_check_seq_frozen(const struct shm_check_seq *c, const struct shm_seq_sh *sh)
 {
-    check(c, FROZEN, sh);
+    check_sequence(c, FROZEN, sh);
 }
 
 void
@@ -138,18 +140,19 @@ shm_check_seq_part(const struct shm_check_seq *c, shm_off off, unsigned part)
 {
     uint64_t leaves = 0;
     if (part == SHM_PART_TREE)
-        check_below(c, PARTS, off, 0, NULL, &leaves);
+        check_subtree(c, PARTS, off, 0, NULL, &leaves);
     else if (part == SHM_PART_LEAF)
         check_leaf(c, PARTS, off);
     else
         c->reach(c->arg, off, 1, "part of a sequence");
 }
 
-/* A node of this level with so many elements below it; NULL: it is none, which was noted. */
+/* Returns the node, if it has this level and so many elements below it. NULL: it has not, and the
+ * fault was noted. */
 static const struct shm_seq_node_sh *
-node_of(const struct shm_check_seq *c, shm_off off, unsigned level, uint64_t count)
+checked_node(const struct shm_check_seq *c, shm_off off, unsigned level, uint64_t count)
 {
-    const struct shm_seq_node_sh *n = block(c, WHOLE, off, sizeof *n, "node");
+    const struct shm_seq_node_sh *n = reach_block(c, WHOLE, off, sizeof *n, "node");
     if (!n)
         return NULL;
     bool sound = is_node(n, level, shm_block_size(c->region, off), WHOLE);
@@ -181,7 +184,7 @@ shm_check_seq_leaf(const struct shm_check_seq *nodes, const struct shm_check_seq
     if (sh->root == 0 && count == 0)
         return 0;
     for (unsigned level = shm_seq_levels(sh); level > 0; level--) {
-        const struct shm_seq_node_sh *n = node_of(nodes, off, level, count);
+        const struct shm_seq_node_sh *n = checked_node(nodes, off, level, count);
         if (!n)
             return 0;
         unsigned i = 0;
@@ -217,7 +220,7 @@ shm_check_seq_leaf_of_key(const struct shm_check_seq *nodes, const struct shm_ch
     if (sh->root == 0 && count == 0)
         return;
     for (unsigned level = shm_seq_levels(sh); level > 0; level--) {
-        const struct shm_seq_node_sh *n = node_of(nodes, off, level, count);
+        const struct shm_seq_node_sh *n = checked_node(nodes, off, level, count);
         if (!n)
             return;
         if (n->words != 1 || !is_ordered(n, &found->from)) {

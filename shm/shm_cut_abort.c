@@ -1,8 +1,8 @@
 /* shm_cut_abort.c - see shm_cut_abort.h. */
 #include "shm/shm_cut_abort.h"
 
-/* Only damage puts the word above the epoch. If it stayed there, no snapshot could be given up, and one that a wipe has
- * interrupted would count as complete. */
+/* Only damage puts the word above the epoch. If it stayed there, no snapshot could be aborted, and
+ * one that a wipe has interrupted would count as complete. */
 static bool
 is_ahead(const struct shm_region *r, uint64_t broken)
 {
@@ -15,7 +15,7 @@ shm_cut_abort(struct shm_region *r, uint64_t epoch)
     uint64_t broken = atomic_load(&r->header->cut_broken);
     while ((broken < epoch || is_ahead(r, broken)) &&
         !atomic_compare_exchange_weak(&r->header->cut_broken, &broken, epoch))
-        ; /* only ever raised: who comes late, with the epoch of a snapshot that has ended, must not mend the next one */
+        ; /* it only rises: a late call with an older epoch must not revive the next snapshot */
 }
 
 void

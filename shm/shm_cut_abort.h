@@ -1,5 +1,5 @@
-/* shm_cut_abort.h - a snapshot is given up (shm_cut.h): one word of the header, which everybody may
- * raise.
+/* shm_cut_abort.h - aborts a snapshot (shm_cut.h). Any process may do that, by raising one word of
+ * the header.
  *
  * Process: any. Locks: none. Crash: one store.
  */
@@ -8,11 +8,11 @@
 
 #include "shm/shm_region.h"
 
-/* Gives up the snapshot of this epoch, or, with shm_cut_abort_any, the one that runs. May be
+/* Aborts the snapshot of this epoch, or, with shm_cut_abort_any, the one that runs. May be
  * repeated. */
 void shm_cut_abort(struct shm_region *r, uint64_t epoch);
 void shm_cut_abort_any(struct shm_region *r);
-/* Was this snapshot given up (by abort, or by a writer for want of memory)? */
+/* Was this snapshot aborted, perhaps by a writer that lacked memory? */
 bool shm_cut_is_broken(const struct shm_region *r, uint64_t epoch);
 
 #endif

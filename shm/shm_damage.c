@@ -63,7 +63,7 @@ shm_damage_forget_crash(struct shm_region *r, unsigned shard)
 
 /* ---- the verdict ----------------------------------------------------------------------------- */
 
-/* r->nshards: none is off. */
+/* The first shard that is off; r->nshards: none is. */
 static unsigned
 first_off(const struct shm_region *r)
 {

@@ -1,4 +1,4 @@
-/* shm_damage.h - what the server knows of damage in the region: suspicions, and the verdict.
+/* shm_damage.h - records damage in the region: which shards are suspect, and the verdict.
  *
  * A crash in a shard, or a snapshot that finds something wrong, only makes the shard suspect. The
  * housekeeper then checks it (worker/housekeeper/suspects.h), and switches it off if it is damaged.
@@ -51,9 +51,11 @@ void shm_damage_checked(struct shm_region *r, unsigned shard);
 /* Ends the suspicion without a check, unless there is evidence. */
 void shm_damage_forget_crash(struct shm_region *r, unsigned shard);
 
-/* The verdict alone: the shard goes on serving. Only a journal's replaces an earlier one. */
+/* Stores the verdict, but the shard keeps serving. Only SHM_DAMAGE_JOURNAL replaces an earlier
+ * one. */
 void shm_damage_declare(struct shm_region *r, unsigned shard, enum shm_damage_cause cause);
-/* The verdict, and the shard's end. The caller holds its lock, or knows that its holder is dead. */
+/* Stores the verdict, and switches the shard off. The caller holds its lock, or knows that its
+ * holder is dead. */
 void shm_damage_switch_off(struct shm_region *r, unsigned shard, enum shm_damage_cause cause);
 /* Is the region damaged? Reads each shard's lock, so it is not for a hot path. */
 bool shm_damage_is_known(const struct shm_region *r);

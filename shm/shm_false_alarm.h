@@ -1,4 +1,4 @@
-/* shm_false_alarm.h - lets a test plant a bug that condemns sound data.
+/* shm_false_alarm.h - lets a test plant a bug that marks sound data as damaged.
  *
  * A build with --enable-crash-points finds a fault at the place that the environment variable
  * KVTEST_FALSE_ALARM names. Other builds ignore it.

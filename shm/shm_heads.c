@@ -3,8 +3,8 @@
 
 #include "shm/alloc/shm_mixed.h"
 
-/* Is it the offset of something in a span of this shard, and does it begin with one of these? 0 is
- * nothing. */
+/* Is `off` 0, or the offset of a block in this shard's spans that begins with one of these magic
+ * numbers? */
 static bool
 is_head(const struct shm_region *r, unsigned shard, shm_off off, uint32_t magic, uint32_t other)
 {

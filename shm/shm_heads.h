@@ -1,4 +1,4 @@
-/* shm_heads.h - do a shard's roots and lists begin with what belongs there?
+/* shm_heads.h - checks that a shard's roots and list heads refer to blocks of the right kind.
  *
  * All that a shard has is reached from a few words: the roots of its trees, its lists of spans with
  * room, of things to be freed and of keeps. Recovery looks at the blocks that these words name, and
@@ -12,7 +12,7 @@
 
 #include "shm/shm_region.h"
 
-/* A bounded look. False: something is wrong. */
+/* Takes bounded time. False: something is wrong. */
 bool shm_heads_check(const struct shm_region *r, unsigned shard);
 
 #endif

@@ -1,7 +1,7 @@
-/* shm_home.h - whose region it is: where its data directory was, as its server saw it.
+/* shm_home.h - the region's record of where its data directory was, as its server saw it.
  *
- * For starts of other servers, and for people (master/start/home.h). It lies in the second half of the
- * header's page, which is 0 in regions of older versions: they do not tell.
+ * Starts of other servers and `kvstash --regions` read it (master/start/home.h). It lies in the
+ * second half of the header's page, which older versions leave zero.
  *
  * Process: master, at a start. Locks: the region's own.
  */
@@ -19,8 +19,8 @@ struct shm_home_sh {
     uint8_t nameless; /* 1: the directory can hold no identity */
     uint32_t port;
     uint64_t network; /* the inode of its namespace, as in a container or pod; 0: the machine's */
-    /* of each directory on the way there, from "/" on: its inode, and a hash that tells it from others
-     * with that number. 0: no more */
+    /* For each directory along the path, from "/" on: its inode, and a hash that distinguishes it
+     * from others with that number. 0 ends the list. */
     uint64_t inode[SHM_HOME_STEPS];
     uint32_t mark[SHM_HOME_STEPS];
 };

@@ -42,9 +42,9 @@ shm_page_end(const struct shm_header_sh *h)
     return page.off < h->bytes ? h->bytes : extents_up(page.off + page.bytes);
 }
 
-/* The first page's place, or one behind the data, that does not touch the present page. */
+/* Chooses the first page's place, or one after the data, that does not overlap the present page. */
 static struct shm_page_place_sh
-free_place(const struct shm_header_sh *h, uint64_t bytes)
+choose_page_place(const struct shm_header_sh *h, uint64_t bytes)
 {
     struct shm_page_place_sh now = shm_page_place(h), first = first_place(h);
     struct shm_page_place_sh behind = {.off = h->bytes, .bytes = bytes};
@@ -57,11 +57,11 @@ free_place(const struct shm_header_sh *h, uint64_t bytes)
 
 /* Gives the place zeroed memory, and maps it. */
 static bool
-make_room(struct shm_region *r, const struct shm_page_place_sh *place, struct shm_error *e)
+prepare_page_place(struct shm_region *r, const struct shm_page_place_sh *place, struct shm_error *e)
 {
     uint64_t end = place->off < r->header->bytes ? r->bytes : extents_up(place->off + place->bytes);
     end = end < r->bytes ? r->bytes : end;
-    /* what a renewal that died has written; new memory is zero without a touch of each page */
+    /* Discard what a crashed renewal has written. A hole zeroes it without touching each page. */
     bool clean = r->header->page_kind != SHM_PAGES_HUGETLB &&
         fallocate(r->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)place->off,
             (off_t)place->bytes) == 0;
@@ -93,9 +93,10 @@ make_room(struct shm_region *r, const struct shm_page_place_sh *place, struct sh
 bool
 shm_page_renew(struct shm_region *r, uint64_t bytes, shm_page_fill_fn *fill, struct shm_error *e)
 {
-    struct shm_page_place_sh old = shm_page_place(r->header), new = free_place(r->header, bytes);
+    struct shm_page_place_sh old = shm_page_place(r->header),
+                             new = choose_page_place(r->header, bytes);
     SHM_POINT();
-    if (!make_room(r, &new, e))
+    if (!prepare_page_place(r, &new, e))
         return false;
     struct shm_header_sh *h = r->header;
     uint64_t now = page_now(h);

@@ -1,13 +1,15 @@
-/* shm_page.h - where the shared page of upper layers lies, and how it gets another place.
+/* shm_page.h - locates the control page in the region, and moves it for another program.
  *
- * The page belongs to the program that serves: another version of it has other members. So a start with another
- * program makes a new page and takes from the old one only what must last (server/control_lasts.h tells what).
- * The data stay where they are. The new page lies behind them, or at the first page's place if that is free:
+ * The page belongs to the program that serves: another version of it has other members. So a start
+ * with another program makes a new page and takes from the old one only what must last
+ * (server/control_lasts.h lists it). The data stay where they are. The new page lies after them, or
+ * at the first page's place if that is free:
  *
  *   | header ... first page ... extents ... | page of another program |
  *
- * Process: master, at a start. Locks: it is alone, and all journals are finished. Crash: until one store says so,
- * the old page counts, and the next start begins again. Fails: with the reason, and the region as it was.
+ * Process: master, at a start. Locks: it is alone, and all journals are finished. Crash: until one
+ * store switches pages, the old page counts, and the next start begins again. Fails: returns the
+ * reason, and leaves the region unchanged.
  */
 #ifndef KVSTASH_SHM_SHM_PAGE_H
 #define KVSTASH_SHM_SHM_PAGE_H
@@ -16,7 +18,7 @@
 
 /* Where the page lies now. */
 struct shm_page_place_sh shm_page_place(const struct shm_header_sh *h);
-/* Where the region's last byte is, and so what is mapped. */
+/* The end of the region, and so of its mapping. */
 uint64_t shm_page_end(const struct shm_header_sh *h);
 
 /* Fills the new page, which is zeroed, from the old one, which a region of this core version had. */

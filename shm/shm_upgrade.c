@@ -11,8 +11,8 @@
 #include "lib/base/xassert.h"
 #include "shm/shm_crash.h"
 
-/* This bit of core_version is set while the new header stands whole behind the old end, and has to be copied to the front. No
- * program takes a region with it but one that can do that. */
+/* This bit of core_version is set while the new header is complete after the old end, and has to be
+ * copied to the front. Only a program that can do that accepts such a region. */
 #define UPGRADING (1u << 31)
 #define HEADER_ROOM 4096u
 
@@ -51,15 +51,16 @@ shm_upgrade_finish(int fd, struct shm_header_sh *h, uint64_t file_bytes)
     *h = new;
 }
 
-/* Lengthens the file to what the new header says, with memory behind the old end, and maps it all. */
+/* Lengthens the file to what the new header says, with memory after the old end, and maps it
+ * all. */
 static bool
-lengthen(struct shm_region *r, const struct shm_header_sh *new, struct shm_error *e)
+extend_file(struct shm_region *r, const struct shm_header_sh *new, struct shm_error *e)
 {
     uint64_t old = r->bytes;
     if (ftruncate(r->fd, (off_t) new->bytes) != 0 ||
         fallocate(r->fd, 0, (off_t)old, (off_t)(new->bytes - old)) != 0) {
         int why = errno;
-        /* if that fails, too, it stays longer, which no start minds */
+        /* if that fails too, the file stays longer, which does no harm */
         int back = ftruncate(r->fd, (off_t)old);
         (void)back;
         snprintf(e->text, sizeof e->text,
@@ -86,12 +87,12 @@ shm_upgrade(struct shm_region *r, uint64_t shared_bytes, shm_upgrade_fn *fill, s
         ~(SHM_EXTENT_BYTES - 1ull);
     new.layout_crc = shm_region_geometry_crc(&new);
     SHM_POINT();
-    if (!lengthen(r, &new, e))
+    if (!extend_file(r, &new, e))
         return false;
     SHM_POINT();
     struct shm_header_sh *h = r->header = (struct shm_header_sh *)(void *)r->base;
-    memset(r->base + new.made_bytes, 0,
-        new.bytes - new.made_bytes); /* what an upgrade that died had written */
+    memset(
+        r->base + new.made_bytes, 0, new.bytes - new.made_bytes); /* left by a crashed conversion */
     memcpy(
         r->base + new.off_shards, r->base + h->off_shards, h->shards * sizeof(struct shm_shard_sh));
     for (uint64_t shard = 0; shard < h->shards; shard++)
@@ -102,7 +103,7 @@ shm_upgrade(struct shm_region *r, uint64_t shared_bytes, shm_upgrade_fn *fill, s
     fill(r->base + h->off_shared, r->base + new.off_shared, from);
     SHM_POINT();
     memcpy(r->base + new.made_bytes, &new, sizeof new);
-    h->made_bytes = new.made_bytes; /* of no meaning to the older version */
+    h->made_bytes = new.made_bytes; /* the older version ignores it */
     SHM_POINT();
     __atomic_store_n(&h->core_version, SHM_CORE_CONVERTED | UPGRADING, __ATOMIC_SEQ_CST);
     SHM_POINT();

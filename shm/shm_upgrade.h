@@ -1,6 +1,6 @@
-/* shm_upgrade.h - makes a region of an older core version one of this version, where it lies.
+/* shm_upgrade.h - converts a region of an older core version to this version, in place.
  *
- *   core 9  -> 10   a common shard with trees of its own behind the keys' shards, and in each of these a tree of function
+ *   core 9  -> 10   a common shard with trees of its own after the keys' shards, and in each of these a tree of function
  *                   libraries; a control page of another size.
  *                   Keys, values, journals and log rings are as they were.
  *   core 10 -> 11  only the control page gets another place, which shm_page.h does.
@@ -14,16 +14,17 @@
  *                  from an earlier number.
  *   core 16 -> 17  likewise: arrays.
  *
- * What has grown gets a new place behind the file's old end, so nothing that is referred to moves, and the time does not
- * depend on the data:
+ * The parts that have grown get new places after the file's old end, so no referenced data move,
+ * and the time does not depend on the data:
  *
  *   | header | (shards) | (dbroots) | locks ... (shared) ... | extents ... |  new header | shards | dbroots | shared |
  *
  * Source: git's history of shm_layout.h; the released core is that of commit 824b2bb.
  *
- * Process: master, at a start. Locks: it is alone, and all journals are finished (region_open_attach). Crash: until the new
- * header is whole and one store says so, the region is the old version's; from then on the next start copies that header
- * again. Fails: with the reason, and the region as it was.
+ * Process: master, at a start. Locks: it is alone, and all journals are finished
+ * (region_open_attach). Crash: until the new header is whole and one store says so, the region is
+ * the old version's; from then on the next start copies that header again. Fails: returns the
+ * reason, and leaves the region unchanged.
  */
 #ifndef KVSTASH_SHM_SHM_UPGRADE_H
 #define KVSTASH_SHM_SHM_UPGRADE_H
@@ -39,7 +40,7 @@ bool shm_upgrade(
 void shm_upgrade_make_final(struct shm_region *r);
 /* Allows the layouts of SHM_CORE_COLD, by one store; the server may be running. */
 void shm_upgrade_allow_cold(struct shm_region *r);
-/* May they be written? Needs no lock; once true, it stays true. */
+/* May these layouts be written? Needs no lock; once true, it stays true. */
 static inline bool
 shm_upgrade_allows_cold(const struct shm_region *r)
 {
@@ -50,9 +51,11 @@ shm_upgrade_allows_cold(const struct shm_region *r)
 void shm_upgrade_allow_timed_sets(struct shm_region *r);
 /* The same for SHM_CORE_ARRAYS. */
 void shm_upgrade_allow_arrays(struct shm_region *r);
-/* Puts a header in place that an upgrade had finished when it died. At the attach, before the header is judged. */
+/* Installs the new header of a conversion that crashed after completing it. An attach calls this
+ * before it checks the header. */
 void shm_upgrade_finish(int fd, struct shm_header_sh *h, uint64_t file_bytes);
-/* The places of what has grown, for a region that was made smaller; returns where they end. */
+/* Sets the offsets of the parts that have grown since the region was created; returns where they
+ * end. */
 uint64_t shm_upgrade_place(struct shm_header_sh *h, uint64_t shared_bytes);
 
 #endif

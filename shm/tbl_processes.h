@@ -2,15 +2,15 @@
  *
  *     PROCESS(KIND, name, number, most, count, duties)
  *
- * SHM_PROC_KIND stands in the slots of such processes; name is what logs, INFO and ps call them,
- * and name_main (server/process.h) is where they begin, in a folder of their own. The number is in
- * regions: it never changes. A server's slots are in the order of these numbers.
+ * SHM_PROC_KIND marks the slots of such processes; name is what logs, INFO and ps call them, and
+ * name_main (server/process.h) is where they begin, in a folder of their own. Regions store the
+ * number, so it never changes. A server's slots are in the order of these numbers.
  *
  * count: how many there are, at most `most`: ONE; NUMBER(PARAMETER), as many as that parameter
  * says; IF(PARAMETER), one if that parameter is set; LOADING, as many as the load at a start is
  * worth. duties: of enum shm_proc_duty, without the prefix; 0: none.
  *
- * 8 and 10 are used for what is no child of the master (shm_layout.h).
+ * 8 and 10 are used for processes that are not children of the master (shm_layout.h).
  */
 PROCESS(WORKER, worker, 1, 100, NUMBER(WORKERS), SERVES | WRITES)
 PROCESS(HOUSEKEEPER, housekeeper, 2, 1, ONE, SERVES | WRITES)

@@ -2,7 +2,7 @@
  *
  * The allocator knows nothing of accounts. A transaction already sums what it allocates in each
  * shard (used_delta) and lists what it frees. When the payer changes, and at the commit, the payer
- * is charged with the part of both that nobody was charged with yet; tx->marks tells that part.
+ * is charged with the part of both that nobody was charged with yet; tx->marks records that part.
  */
 #include "shm/alloc/shm_account.h"
 
@@ -37,7 +37,7 @@ shm_account_number(const struct shm_region *r, unsigned shard, unsigned payer)
 /* ---- reading without the lock ---------------------------------------------------------------- */
 
 /* NULL: the shard has no accounts. A block is not used again while the shard refers to it, so the
- * second look at that word tells that `next` was an offset. */
+ * second load of that word proves that `next` was an offset. */
 static const volatile struct shm_account_sh *
 peek_row(const struct shm_region *r, unsigned shard, uint64_t row)
 {
@@ -48,7 +48,7 @@ peek_row(const struct shm_region *r, unsigned shard, uint64_t row)
         return NULL;
     for (; off && row >= SHM_ACCOUNTS_PER_BLOCK; row -= SHM_ACCOUNTS_PER_BLOCK) {
         off = ((const volatile struct shm_accounts_sh *)shm_at(r, off))->next;
-        atomic_thread_fence(memory_order_acquire); /* `next`, then the second look */
+        atomic_thread_fence(memory_order_acquire); /* `next`, then the second load */
         if (*word != first)
             return NULL;
     }
@@ -83,7 +83,8 @@ set_estimated(struct shm_tx *tx, unsigned shard, bool is)
     return first->estimated == is || shm_tx_set64(tx, &first->estimated, is);
 }
 
-/* The transaction has changed the shard's bytes by `net` in all. The payer gets what is new. */
+/* The transaction has changed the shard's bytes by `net` in all. This charges the payer with the
+ * part that is not charged yet. */
 static bool
 charge_shard(struct shm_tx *tx, unsigned shard, int64_t net)
 {
@@ -142,7 +143,7 @@ shm_account_is_settled(const struct shm_region *r, unsigned shard)
     return s->reclaim_head == 0 && s->keeps == 0;
 }
 
-/* Replaces the estimates, when nothing is left that they were about. */
+/* Replaces the estimates by exact sums, once nothing waits to be freed or saved. */
 static bool
 correct_live(struct shm_tx *tx, unsigned shard)
 {
@@ -188,14 +189,14 @@ shm_account_rewind(struct shm_tx *tx)
     }
 }
 
-/* ---- what leaves a database ------------------------------------------------------------------ */
+/* ---- data that leave a database -------------------------------------------------------------- */
 
 bool
 shm_account_leave(struct shm_tx *tx, unsigned shard, uint64_t bytes)
 {
     unsigned number = shm_account_number(tx->region, shard, tx->payer);
     if (number == 0 || (tx->payer & SHM_PAYER_REMAINS))
-        return true; /* remains have left before */
+        return true; /* remains were subtracted before */
     struct shm_account_sh *account = shm_account_row(tx->region, shard, number - 1);
     tx->resized = true; /* so that the commit corrects the estimate if it can */
     return set_live(tx, account, account->live - (int64_t)bytes) && set_estimated(tx, shard, true);

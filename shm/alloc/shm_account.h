@@ -1,4 +1,4 @@
-/* shm_account.h - how many of a shard's bytes belong to each database.
+/* shm_account.h - counts how many of a shard's bytes belong to each database.
  *
  * A shard has accounts only while somebody needs them (database-limit). Blocks carry no mark of
  * their database. Instead a transaction names a payer, and what it allocates and frees from then on
@@ -48,7 +48,8 @@ shm_payer_of_db(unsigned db)
     return db + 1;
 }
 
-/* For work on what has left the keys of an account: unlinked values, a snapshot's old versions. */
+/* For work on blocks that no longer belong to an account's keys: unlinked values, a snapshot's old
+ * versions. */
 static inline unsigned
 shm_payer_of_remains(unsigned account)
 {
@@ -58,7 +59,7 @@ shm_payer_of_remains(unsigned account)
 /* Charges the present payer with what the transaction has allocated and freed so far. */
 void shm_account_charge(struct shm_tx *tx);
 
-/* Names the payer from now on, also for later transactions. Returns the one before. */
+/* Names the payer from now on, also for later transactions. Returns the previous one. */
 static inline unsigned
 shm_account_pay(struct shm_tx *tx, unsigned payer)
 {
@@ -70,7 +71,7 @@ shm_account_pay(struct shm_tx *tx, unsigned payer)
     return before;
 }
 
-/* Has the shard accounts? Without its lock this is a hint. */
+/* Does the shard have accounts? Without its lock this is a hint. */
 static inline bool
 shm_account_any(const struct shm_region *r, unsigned shard)
 {
@@ -81,15 +82,15 @@ shm_account_any(const struct shm_region *r, unsigned shard)
 unsigned shm_account_number(const struct shm_region *r, unsigned shard, unsigned payer);
 /* The row of a locked shard that has accounts; 0 <= row < databases. */
 struct shm_account_sh *shm_account_row(const struct shm_region *r, unsigned shard, unsigned row);
-/* A database's live bytes in all shards that have accounts. It takes no lock, so the sum is right
- * but for transactions under way. */
+/* A database's live bytes in all shards that have accounts. It takes no lock, so the sum is exact
+ * except for transactions under way. */
 uint64_t shm_account_live(const struct shm_region *r, unsigned db);
 
-/* About so many bytes have left the payer's keys, and are freed later. */
+/* Notes that about so many bytes have left the payer's keys, and will be freed later. */
 bool shm_account_leave(struct shm_tx *tx, unsigned shard, uint64_t bytes);
-/* All keys of the database have left it. */
+/* Notes that the database has lost all its keys. */
 bool shm_account_flush(struct shm_tx *tx, unsigned shard, unsigned db);
-/* Two databases exchange their keys. */
+/* Notes that two databases exchange their keys. */
 bool shm_account_swap(struct shm_tx *tx, unsigned shard, unsigned a, unsigned b);
 
 /* Gives a shard accounts, as the first change of the transaction. No snapshot may keep anything in

@@ -20,7 +20,8 @@ shm_back(const struct shm_region *r, const void *p, size_t n)
     return fallocate(r->fd, FALLOC_FL_KEEP_SIZE, (off_t)from, (off_t)(to - from)) == 0;
 }
 
-/* The file system tells which pages were written (lseek(2)). One that cannot says that all were. */
+/* The file system reports which pages were written (lseek(2)). One that cannot reports all
+ * pages. */
 void
 shm_back_clear(const struct shm_region *r, void *p, size_t n)
 {
@@ -40,12 +41,12 @@ shm_back_later(const struct shm_region *r, const void *p, size_t n)
 {
     shm_off from = (shm_off_of(r, p) + PAGE - 1) / PAGE * PAGE;
     shm_off to = (shm_off_of(r, p) + n) / PAGE * PAGE;
-    if (from < to && r->header->page_kind != SHM_PAGES_HUGETLB) /* refused: it has its memory now */
+    if (from < to && r->header->page_kind != SHM_PAGES_HUGETLB) /* if refused, the memory stays */
         fallocate(
             r->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)from, (off_t)(to - from));
 }
 
-/* The hole lies behind the file's end. */
+/* The hole lies beyond the file's end. */
 bool
 shm_back_can_release(const struct shm_region *r)
 {

@@ -1,4 +1,4 @@
-/* shm_bitmap.h - where the words of a span's bitmap are.
+/* shm_bitmap.h - locates the words of a span's bitmap.
  *
  * The meta has bits for 1024 blocks. A span of a tiny class has more blocks, and keeps the other
  * words in its own last bytes, so it is never trimmed (shm_trim.h).

@@ -1,4 +1,4 @@
-/* shm_headroom.h - who may take the last spans of a region.
+/* shm_headroom.h - decides which transactions may take the last spans of a region.
  *
  * Clients stop early, so that a full server can still delete, save, replicate and index, and so
  * that its data fit a loader or a replica, whose layout differs. The headroom is a sixteenth of the
@@ -32,8 +32,8 @@ enum shm_rank shm_headroom_set_rank(enum shm_rank rank);
 /* The spans that the region may have, and the headroom among them. */
 uint64_t shm_headroom_region_spans(const struct shm_region *r);
 uint64_t shm_headroom_spans(const struct shm_region *r);
-/* The master: the region should have so many extents. While it has more, clients leave these free
- * too. Otherwise they would refill a region that cannot return its last extent. */
+/* The master sets how many extents the region should have. While it has more, clients leave these
+ * free too. Otherwise they would refill a region that cannot return its last extent. */
 void shm_headroom_limit_clients(struct shm_region *r, uint64_t extents);
 /* The spans that clients may fill in a region of so many extents. */
 uint64_t shm_headroom_client_spans(const struct shm_region *r, uint64_t extents);

@@ -13,7 +13,7 @@
 #define MOST_OF_EXTENT (SHM_SPANS_PER_EXTENT / 2)
 
 static void
-add(struct shm_region *r, uint64_t spans)
+add_hollow_count(struct shm_region *r, uint64_t spans)
 {
     atomic_fetch_add(&shm_hollow_of(r->header)->spans, spans);
 }
@@ -35,10 +35,11 @@ shm_hollow_count(struct shm_region *r)
     atomic_store(&shm_hollow_of(r->header)->taker, 0);
 }
 
-/* ---- memory goes ------------------------------------------------------------------------------ */
+/* ---- releasing memory ------------------------------------------------------------------------ */
 
 static void
-claim_in(struct shm_region *r, unsigned slot, uint64_t extent, struct shm_hollow *t, unsigned n)
+claim_free_spans(
+    struct shm_region *r, unsigned slot, uint64_t extent, struct shm_hollow *t, unsigned n)
 {
     uint64_t first = extent * SHM_SPANS_PER_EXTENT;
     for (uint64_t s = first; s < first + SHM_SPANS_PER_EXTENT && t->n < n; s++) {
@@ -58,12 +59,12 @@ shm_hollow_begin(struct shm_region *r, unsigned slot, struct shm_hollow *t, unsi
     uint64_t extents = atomic_load(&r->header->committed_extents);
     uint32_t least = extents >= LARGE_EXTENTS ? MOST_OF_EXTENT : 1;
     xassert(t->n == 0 && n <= SHM_HOLLOW_MAX);
-    if (r->header->page_kind == SHM_PAGES_HUGETLB) /* they go whole or not at all */
+    if (r->header->page_kind == SHM_PAGES_HUGETLB) /* huge pages cannot be freed in part */
         return 0;
     atomic_store(&shm_hollow_of(r->header)->taker, slot + 1);
     for (uint64_t i = extents; i-- > 0 && t->n < n;)
         if (atomic_load_explicit(&r->extent_hints[i], memory_order_relaxed) >= least)
-            claim_in(r, slot, i, t, n);
+            claim_free_spans(r, slot, i, t, n);
     if (t->n > 0)
         t->epoch = shm_epoch_raise(r);
     else
@@ -81,10 +82,11 @@ shm_hollow_cancel(struct shm_region *r, struct shm_hollow *t)
     atomic_store(&shm_hollow_of(r->header)->taker, 0);
 }
 
-/* Refused: the pages stay, and are found there when the span is filled. A page of 64 KiB has two
- * spans, and goes only if one hole covers both. Nobody else fills hollow spans meanwhile. */
+/* If the system refuses, the pages stay, and the span still has them when it is filled. A page of
+ * 64 KiB has two spans, and goes only if one hole covers both. Nobody else fills hollow spans
+ * meanwhile. */
 static void
-punch(const struct shm_region *r, uint64_t first, uint64_t end)
+punch_spans(const struct shm_region *r, uint64_t first, uint64_t end)
 {
     const uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE);
     while (shm_span_off(r, first) % page != 0 && is_hollow(r, first - 1))
@@ -110,13 +112,13 @@ shm_hollow_finish(struct shm_region *r, unsigned slot, struct shm_hollow *t)
         if (i + 1 < t->n && t->span[i + 1] == t->span[i] + 1)
             continue;
         SHM_POINT();
-        punch(r, t->span[from], t->span[i] + 1); /* neighbours at once */
+        punch_spans(r, t->span[from], t->span[i] + 1); /* neighbours at once */
         from = i + 1;
     }
-    add(r, t->n);
+    add_hollow_count(r, t->n);
     atomic_store(&shm_hollow_of(r->header)->taker, 0);
     t->n = 0;
-    t->filled = 0; /* what is in front is filled first */
+    t->filled = 0; /* the first extents are filled first */
     return true;
 }
 
@@ -127,17 +129,17 @@ shm_hollow_take(struct shm_region *r, uint64_t span, uint64_t word)
     uint64_t hollow = shm_span_word(shm_span_word_generation(word) + 1, 0, 0, SHM_SPAN_UNCOMMITTED);
     if (!shm_span_swap(r, span, word, hollow))
         return;
-    punch(r, span, span + 1);
-    add(r, 1);
+    punch_spans(r, span, span + 1);
+    add_hollow_count(r, 1);
     if (atomic_load(tails) > SHM_SPAN_BYTES) /* about right until the next survey counts */
         atomic_fetch_sub(tails, SHM_SPAN_BYTES);
 }
 
-/* ---- memory comes ----------------------------------------------------------------------------- */
+/* ---- backing spans again --------------------------------------------------------------------- */
 
 /* Backs the hollow spans alone, neighbours at once: trimmed ones between them keep their holes. */
 static bool
-back(struct shm_region *r, uint64_t extent)
+back_hollow_spans(struct shm_region *r, uint64_t extent)
 {
     uint64_t from = extent * SHM_SPANS_PER_EXTENT, end = from + SHM_SPANS_PER_EXTENT;
     bool ok = !SHM_FAILS() && shm_region_has_room(r);
@@ -161,7 +163,7 @@ has_hollow(const struct shm_region *r, uint64_t extent)
 
 /* The next extent that has hollow spans, from where the last one was; UINT64_MAX: none has. */
 static uint64_t
-find(const struct shm_region *r, const struct shm_hollow *t)
+find_hollow_extent(const struct shm_region *r, const struct shm_hollow *t)
 {
     uint64_t extents = atomic_load(&r->header->committed_extents);
     for (uint64_t i = 0; i < extents; i++)
@@ -173,12 +175,12 @@ find(const struct shm_region *r, const struct shm_hollow *t)
 bool
 shm_hollow_fill(struct shm_region *r, struct shm_hollow *t)
 {
-    uint64_t extent = shm_hollow_spans(r->header) > 0 ? find(r, t) : UINT64_MAX;
+    uint64_t extent = shm_hollow_spans(r->header) > 0 ? find_hollow_extent(r, t) : UINT64_MAX;
     uint64_t filled = 0;
     if (extent == UINT64_MAX)
         return false;
     t->filled = extent;
-    bool ok = back(r, extent);
+    bool ok = back_hollow_spans(r, extent);
     atomic_store(&shm_hollow_of(r->header)->refused, !ok);
     uint64_t first = extent * SHM_SPANS_PER_EXTENT;
     for (uint64_t s = first; s < first + SHM_SPANS_PER_EXTENT && ok; s++) {
@@ -187,6 +189,6 @@ shm_hollow_fill(struct shm_region *r, struct shm_hollow *t)
             filled += shm_span_swap(
                 r, s, word, shm_span_word(shm_span_word_generation(word) + 1, 0, 0, SHM_SPAN_FREE));
     }
-    add(r, -filled);
+    add_hollow_count(r, -filled);
     return ok;
 }

@@ -38,7 +38,7 @@ may_vacate(const struct shm_move *m)
 /* ---- the plan ---- */
 
 static bool
-is_own(const struct shm_move *m, uint64_t span, unsigned *class)
+is_shard_span(const struct shm_move *m, uint64_t span, unsigned *class)
 {
     const uint64_t word = atomic_load_explicit(
         &m->tx->region->span_words[span], memory_order_relaxed);
@@ -74,7 +74,7 @@ list_spans(struct shm_move *m)
     uint32_t n = 0, capacity = 0;
     for (uint32_t span = next_span(m, 0, end); span < end; span = next_span(m, span + 1, end)) {
         unsigned class;
-        if (!is_own(m, span, &class))
+        if (!is_shard_span(m, span, &class))
             continue;
         const volatile struct shm_span_meta_sh *meta = &r->span_metas[span];
         const uint16_t used = (uint16_t)meta->used, blocks = (uint16_t)meta->blocks;
@@ -209,7 +209,7 @@ checked_meta(const struct shm_move *m, const struct shm_move_span *s)
 {
     const struct shm_span_meta_sh *meta = &m->tx->region->span_metas[s->span];
     unsigned class;
-    return is_own(m, s->span, &class) && class == s->class && meta->listed ? meta : NULL;
+    return is_shard_span(m, s->span, &class) && class == s->class && meta->listed ? meta : NULL;
 }
 
 bool
@@ -329,7 +329,7 @@ move_bytes(struct shm_move *m, shm_off to, shm_off from, size_t n)
 
 /* Returns the block's new place, or its old one. */
 static shm_off
-relocate(struct shm_move *m, shm_off block)
+relocate_block(struct shm_move *m, shm_off block)
 {
     const struct shm_region *r = m->tx->region;
     const uint64_t span = shm_span_of(r, block);
@@ -352,7 +352,7 @@ shm_move_block(struct shm_move *m, void *ref)
 {
     shm_off block;
     memcpy(&block, ref, sizeof block);
-    const shm_off to = block ? relocate(m, block) : 0;
+    const shm_off to = block ? relocate_block(m, block) : 0;
     if (to != block)
         shm_tx_write(m->tx, ref, &to, sizeof to);
     return to;
@@ -434,7 +434,7 @@ shm_move_index(struct shm_move *m, const struct shm_tree *t, uint64_t position)
         ref = &words[shm_table_child(position, bits)];
         word = *ref;
     }
-    const shm_off segment = shm_table_off(word), to = word ? relocate(m, segment) : 0;
+    const shm_off segment = shm_table_off(word), to = word ? relocate_block(m, segment) : 0;
     for (unsigned i = 0; i < n && to != segment; i++) /* several children may share a segment */
         if (words[i] == word && !shm_tx_set64(m->tx, &words[i], word - segment + to))
             return;
@@ -452,7 +452,7 @@ shm_move_leaf(struct shm_move *m, struct shm_seq_sh *sh, uint64_t *index)
     const struct shm_seq s = {.region = m->tx->region, .sh = sh};
     struct shm_path path;
     const unsigned in_leaf = shm_seq_at(&s, *index, &path);
-    shm_off at = relocate(m, shm_seq_root(sh));
+    shm_off at = relocate_block(m, shm_seq_root(sh));
     if (at != shm_seq_root(sh))
         shm_tx_set64(m->tx, &sh->root, sh->root - shm_seq_root(sh) + at);
     for (unsigned level = 0; level < shm_seq_levels(sh); level++)

@@ -7,7 +7,7 @@
 #define SPREAD 0x9E3779B97F4A7C15u
 
 struct shm_own {
-    uint64_t transaction; /* the journal's number of the one that the rest is about */
+    uint64_t transaction; /* the journal's number of the transaction that these fields describe */
     shm_off *part;        /* a set with open addressing, at most half full; 0: a free place */
     size_t parts, room;
     uint64_t unlinked_sum;

@@ -1,4 +1,4 @@
-/* shm_own.h - which parts of large values a transaction has made itself.
+/* shm_own.h - tracks which parts of large values a transaction has created itself.
  *
  * A transaction of many commands takes its own values apart when it deletes or replaces them, so
  * that later commands can use their memory (shm_reclaim_recycle). Older values stay on the reclaim
@@ -29,7 +29,7 @@ bool shm_own_is(struct shm_tx *tx, shm_off part);
 
 /* The part has joined the shard's reclaim list. Counts it if it is the transaction's own. */
 void shm_own_count_unlinked(struct shm_tx *tx, unsigned shard, shm_off part);
-/* Has any shard such a count? */
+/* Does any shard have such a count? */
 bool shm_own_has_unlinked(struct shm_tx *tx);
 /* Takes one off the shard's count. False: it was 0. */
 bool shm_own_take_unlinked(struct shm_tx *tx, unsigned shard);

@@ -1,10 +1,11 @@
 /* shm_supply.c - see shm_supply.h.
  *
- * How much a transaction has done is told by the ticks of its process's progress, which everything that may take long under a lock
- * raises at each small piece.
+ * The ticks of the process's progress word measure how much a transaction has done. All code that
+ * may take long under a lock raises that word at each small step.
  *
- * Process: all that change the region. Locks: those of the transaction stay held. Crash: a claim is swept. Fails: tx->want; what has
- * waited in vain for STALLED_NS is undone like the others.
+ * Process: all that change the region. Locks: those of the transaction stay held. Crash: a claim is
+ * swept. Fails: tx->want; a transaction that has waited in vain for STALLED_NS rolls back like any
+ * other.
  */
 #include "shm/alloc/shm_supply.h"
 
@@ -34,7 +35,7 @@ shm_supply_on_full(bool (*enlarge)(void *arg), void *arg)
 /* UINT64_MAX: *want says why. The housekeeper may commit the last extent just after the claim has
  * failed, so the region counts as full only if it was so before too. */
 static uint64_t
-claim(struct shm_tx *tx, unsigned class, uint64_t *word, enum shm_want *want)
+try_claim_span(struct shm_tx *tx, unsigned class, uint64_t *word, enum shm_want *want)
 {
     *want = SHM_WANT_LIMIT;
     if (!shm_headroom_may_claim(tx, class))
@@ -59,14 +60,14 @@ has_done_much(const struct shm_tx *tx)
 
 /* A bare transaction cannot be undone and run again, and nobody needs what it holds: it waits for as long as there may be more. */
 static bool
-waits(const struct shm_tx *tx, int64_t since_ns)
+keeps_waiting(const struct shm_tx *tx, int64_t since_ns)
 {
     return tx->bare || tx->final || clock_ns() - since_ns < STALLED_NS;
 }
 
-/* False: the transaction is given up. */
+/* False: the caller has given the transaction up. */
 static bool
-pause_for(const struct shm_tx *tx)
+pause_for_span(const struct shm_tx *tx)
 {
     if (tx->rest)
         return tx->rest(tx->rest_arg);
@@ -83,13 +84,13 @@ shm_supply_span(struct shm_tx *tx, unsigned class, uint64_t *word)
         return UINT64_MAX;
     }
     enum shm_want want;
-    uint64_t span = claim(tx, class, word, &want);
+    uint64_t span = try_claim_span(tx, class, word, &want);
     if (__builtin_expect(span != UINT64_MAX, 1))
         return span;
     if (tx->bare || tx->final || (tx->stays && has_done_much(tx)))
-        for (int64_t since_ns = clock_ns();
-             span == UINT64_MAX && want == SHM_WANT_POOL && waits(tx, since_ns) && pause_for(tx);)
-            span = claim(tx, class, word, &want);
+        for (int64_t since_ns = clock_ns(); span == UINT64_MAX && want == SHM_WANT_POOL &&
+             keeps_waiting(tx, since_ns) && pause_for_span(tx);)
+            span = try_claim_span(tx, class, word, &want);
     if (span == UINT64_MAX)
         tx->want = want;
     return span;

@@ -1,12 +1,14 @@
-/* shm_supply.h - spans for a transaction, waited for where that costs less than to begin anew.
+/* shm_supply.h - gets spans for a transaction, and waits for one if that costs less than running
+ * again.
  *
- * The housekeeper commits memory ahead (housekeeper/pool.h). Who finds none all the same has two ways: to be undone, drop its locks
- * and run again later, which is right for nearly all commands; or to wait where it stands. A transaction that has done much waits:
- * what it has done would be done again, with the locks held for as long, and the larger it is, the more often it would come to the
- * end of the reserve.
+ * The housekeeper commits memory ahead (housekeeper/pool.h). A transaction that still finds no span
+ * either rolls back, drops its locks and runs again later, which is right for nearly all commands,
+ * or waits with its locks held. One that has done much work waits: a second run would repeat that
+ * work and hold the locks as long again, and the larger the transaction, the more often it would
+ * exhaust the committed spans.
  *
- * The housekeeper must not wait meanwhile for what the transaction holds: its locks (tx->patience_sum_us), and its passing of an
- * epoch (shm_return_cancel).
+ * Meanwhile the housekeeper must not wait for that transaction: neither for its locks
+ * (tx->patience_sum_us), nor for it to pass an epoch (shm_return_cancel).
  */
 #ifndef KVSTASH_SHM_SUPPLY_H
 #define KVSTASH_SHM_SUPPLY_H
@@ -17,7 +19,8 @@
  * says why. */
 uint64_t shm_supply_span(struct shm_tx *tx, unsigned class, uint64_t *word);
 
-/* While this process loads, it calls `enlarge` before it takes the region for full. True from that: there is room again. NULL ends it. */
+/* While this process loads, it calls `enlarge` before it considers the region full. That function
+ * returns true if there is room again. NULL removes it. */
 void shm_supply_on_full(bool (*enlarge)(void *arg), void *arg);
 
 #endif

@@ -145,7 +145,7 @@ shm_transfer_is_current(const struct shm_transfer *t)
 /* ---- applying ---- */
 
 static bool
-redirect(struct shm_tx *tx, void *ref, shm_off old, shm_off new)
+redirect_ref(struct shm_tx *tx, void *ref, shm_off old, shm_off new)
 {
     uint64_t word;
     memcpy(&word, ref, sizeof word);
@@ -156,7 +156,7 @@ redirect(struct shm_tx *tx, void *ref, shm_off old, shm_off new)
 
 /* The new block has the old one's size, because some structures take their capacity from it. */
 static shm_off
-alloc_for(struct shm_tx *tx, unsigned to, const struct shm_transfer_copy *c)
+alloc_copy(struct shm_tx *tx, unsigned to, const struct shm_transfer_copy *c)
 {
     const unsigned class = tx->region->span_metas[shm_span_of(tx->region, c->block)].class;
     if (c->run_bytes)
@@ -171,15 +171,15 @@ copy_block(struct shm_tx *tx, unsigned to, const struct shm_transfer_copy *c)
 {
     const struct shm_region *r = tx->region;
     const size_t bytes = c->run_bytes ? c->run_bytes : shm_block_size(r, c->block);
-    const shm_off new = alloc_for(tx, to, c);
+    const shm_off new = alloc_copy(tx, to, c);
     if (!new)
         return false;
     memcpy(shm_at(r, new), shm_at(r, c->block), bytes);
     shm_tx_free_run(tx, c->block, bytes);
     for (unsigned i = 0; i <= c->repeats; i++)
-        if (!redirect(tx, (char *)c->ref + i * sizeof(uint64_t), c->block, new))
+        if (!redirect_ref(tx, (char *)c->ref + i * sizeof(uint64_t), c->block, new))
             return false;
-    return !c->second_ref || redirect(tx, c->second_ref, c->block, new);
+    return !c->second_ref || redirect_ref(tx, c->second_ref, c->block, new);
 }
 
 /* The blocks that a listed copy stands for. */

@@ -12,8 +12,8 @@
  *       shm_transfer_list      each block that shm_transfer_must_copy, children before their parent
  *     shm_transfer_apply       in a transaction
  *
- * All but the last call only read. Others may have the shard between two of them, if they leave the
- * value alone. They may allocate in a span that was to go: shm_transfer_is_current tells.
+ * All but the last call only read. Others may lock the shard between two of them, if they leave the
+ * value alone. They may allocate in a span that was to go: shm_transfer_is_current detects that.
  *
  * Process: workers, replicator, loaders. Locks: the value's shard; both shards to apply. Crash:
  * metas and references are class T; the spans' words change by redo items. Fails: tx->want.
@@ -24,7 +24,7 @@
 #include "lib/base/buf.h"
 #include "shm/tx/shm_tx.h"
 
-/* What the value has of one span. */
+/* The value's share of one span. */
 struct shm_transfer_share {
     uint16_t blocks;
     uint16_t units, bytes; /* only in a mixed span */
@@ -60,7 +60,7 @@ bool shm_transfer_open(struct shm_transfer *t, struct shm_region *r, unsigned sh
 /* May be repeated, and called for a struct of zeros. */
 void shm_transfer_close(struct shm_transfer *t);
 
-/* The block is the value's. */
+/* Counts a block of the value. */
 void shm_transfer_count(struct shm_transfer *t, shm_off block);
 /* The same for each block of a run. */
 void shm_transfer_count_run(struct shm_transfer *t, shm_off run, size_t bytes);

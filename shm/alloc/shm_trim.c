@@ -16,7 +16,7 @@
 #define STEP_SPANS 64u         /* resized or punched in one step */
 
 /* A span of blocks, as it was at one moment. */
-struct seen {
+struct span_view {
     uint64_t span, word;
     uint32_t size;   /* of a block */
     uint32_t blocks; /* it has so many, */
@@ -31,14 +31,14 @@ pages_up(uint32_t bytes)
     return (bytes + PAGE - 1) / PAGE * PAGE;
 }
 
-/* Bytes of whole pages behind so many blocks. */
+/* Bytes of whole pages after so many blocks. */
 static uint32_t
-tail_bytes(const struct seen *s, uint32_t blocks)
+tail_bytes(const struct span_view *s, uint32_t blocks)
 {
     return blocks >= s->whole ? 0 : SHM_SPAN_BYTES - pages_up(blocks * s->size);
 }
 
-/* The number behind the last block in use. */
+/* The number of the last block in use, plus 1. */
 static uint32_t
 end_of_used(const volatile struct shm_span_meta_sh *m, uint32_t blocks)
 {
@@ -54,7 +54,7 @@ end_of_used(const volatile struct shm_span_meta_sh *m, uint32_t blocks)
 /* False: no shard has blocks there. Without the shard's lock `least` and `is_full` are hints;
  * `blocks` is exact, because only this process changes it while the span's word stays the same. */
 static bool
-look(const struct shm_region *r, uint64_t span, struct seen *s)
+read_span(const struct shm_region *r, uint64_t span, struct span_view *s)
 {
     const volatile struct shm_span_meta_sh *m = &r->span_metas[span];
     uint64_t word = atomic_load(&r->span_words[span]);
@@ -62,7 +62,7 @@ look(const struct shm_region *r, uint64_t span, struct seen *s)
     if (shm_span_word_state(word) != SHM_SPAN_USED || class >= SHM_CLASS_TINY ||
         shm_span_word_owner(word) > shm_region_common(r))
         return false;
-    *s = (struct seen){.span = span,
+    *s = (struct span_view){.span = span,
         .word = word,
         .size = shm_class_size(class),
         .blocks = m->blocks,
@@ -85,7 +85,7 @@ committed_spans(const struct shm_region *r)
 
 /* A trimmed span still takes its addresses, so the region must be far from its limit too. */
 static bool
-is_small(const struct shm_region *r)
+is_small_server(const struct shm_region *r)
 {
     const struct shm_header_sh *h = r->header;
     uint64_t all = committed_spans(r), free = atomic_load(&h->free_spans) + shm_hollow_spans(h);
@@ -96,7 +96,7 @@ is_small(const struct shm_region *r)
 
 /* How many blocks the span is to have after this round. */
 static uint32_t
-wanted_blocks(const struct shm_trim *t, const struct seen *s)
+wanted_blocks(const struct shm_trim *t, const struct span_view *s)
 {
     if (t->restores || s->is_full)
         return s->whole;
@@ -113,15 +113,15 @@ is_worth_trimming(const struct shm_region *r, uint64_t gain)
 }
 
 static void
-survey(struct shm_trim *t, struct shm_region *r, bool rests)
+survey_spans(struct shm_trim *t, struct shm_region *r, bool rests)
 {
     uint64_t trimmed = 0, gain = 0;
-    bool small = is_small(r), any_full = false;
-    struct seen s;
+    bool small = is_small_server(r), any_full = false;
+    struct span_view s;
     if (!small && t->has_surveyed && shm_hollow_tail_bytes(r->header) == 0)
         return;
     for (uint64_t span = 0, end = committed_spans(r); span < end; span++) {
-        if (!look(r, span, &s))
+        if (!read_span(r, span, &s))
             continue;
         trimmed += tail_bytes(&s, s.blocks);
         any_full |= s.is_full && s.blocks < s.whole;
@@ -138,31 +138,31 @@ survey(struct shm_trim *t, struct shm_region *r, bool rests)
 }
 
 static char *
-tail_of(const struct shm_region *r, const struct seen *s)
+tail_of(const struct shm_region *r, const struct span_view *s)
 {
     return r->base + shm_span_off(r, s->span) + SHM_SPAN_BYTES - tail_bytes(s, s->blocks);
 }
 
 /* The tail alone: a refused fallocate also frees the pages in its range that nobody has touched. */
 static bool
-back_tail(const struct shm_region *r, const struct seen *s)
+back_tail(const struct shm_region *r, const struct span_view *s)
 {
     uint32_t tail = tail_bytes(s, s->blocks);
     return tail == 0 || shm_back(r, tail_of(r, s), tail);
 }
 
 static void
-resize(const struct shm_trim *t, struct shm_tx *tx, const struct seen *before)
+resize_span(const struct shm_trim *t, struct shm_tx *tx, const struct span_view *before)
 {
     struct shm_region *r = tx->region;
     uint16_t shard = shm_span_word_owner(before->word);
     bool grows = wanted_blocks(t, before) > before->blocks;
-    struct seen s;
+    struct span_view s;
     if ((grows && !back_tail(r, before)) || !shm_tx_begin(tx))
         return;
     shm_tx_enter(tx, &shard, 1);
-    bool ok = tx->want == SHM_WANT_NOTHING && look(r, before->span, &s) && s.word == before->word &&
-        (grows || wanted_blocks(t, &s) < s.blocks) &&
+    bool ok = tx->want == SHM_WANT_NOTHING && read_span(r, before->span, &s) &&
+        s.word == before->word && (grows || wanted_blocks(t, &s) < s.blocks) &&
         shm_alloc_resize_span(tx, s.span, grows ? s.whole : s.least);
     if (ok)
         shm_tx_commit(tx); /* refused: the next round tries again */
@@ -171,25 +171,25 @@ resize(const struct shm_trim *t, struct shm_tx *tx, const struct seen *before)
 }
 
 static void
-punch(const struct shm_region *r, const struct seen *s)
+punch_tail(const struct shm_region *r, const struct span_view *s)
 {
     SHM_POINT();
     shm_back_later(r, tail_of(r, s), tail_bytes(s, s->blocks));
 }
 
-/* Goes on with the resize or the punch pass. True: the pass is over. */
+/* Continues the resize or the punch pass. True: the pass is over. */
 static bool
-walk(struct shm_trim *t, struct shm_tx *tx)
+continue_pass(struct shm_trim *t, struct shm_tx *tx)
 {
     uint64_t end = committed_spans(tx->region);
-    struct seen s;
+    struct span_view s;
     for (unsigned done = 0; t->next < end && done < STEP_SPANS; t->next++) {
-        if (!look(tx->region, t->next, &s))
+        if (!read_span(tx->region, t->next, &s))
             continue;
         if (t->pass == SHM_TRIM_RESIZE && wanted_blocks(t, &s) != s.blocks)
-            resize(t, tx, &s);
+            resize_span(t, tx, &s);
         else if (t->pass == SHM_TRIM_PUNCH && s.blocks < s.whole)
-            punch(tx->region, &s);
+            punch_tail(tx->region, &s);
         else
             continue;
         done++;
@@ -209,10 +209,10 @@ shm_trim_step(struct shm_trim *t, struct shm_tx *tx, bool rests, int64_t now_ns)
         if (now_ns - t->surveyed_ns < ROUND_NS)
             break;
         t->surveyed_ns = now_ns;
-        survey(t, r, rests);
+        survey_spans(t, r, rests);
         break;
     case SHM_TRIM_RESIZE:
-        if (!walk(t, tx))
+        if (!continue_pass(t, tx))
             break;
         t->epoch = shm_epoch_raise(r);
         t->pass = t->punches ? SHM_TRIM_PUNCH : SHM_TRIM_SURVEY;
@@ -220,7 +220,7 @@ shm_trim_step(struct shm_trim *t, struct shm_tx *tx, bool rests, int64_t now_ns)
     case SHM_TRIM_PUNCH:
         if (!shm_epoch_passed(r, t->epoch, tx->slot))
             return false; /* a reader may take long */
-        if (walk(t, tx))
+        if (continue_pass(t, tx))
             t->pass = SHM_TRIM_SURVEY;
         break;
     }

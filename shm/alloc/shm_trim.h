@@ -7,7 +7,7 @@
  *
  *   survey   adds up what is trimmed and what could be, and decides what the round does
  *   resize   changes `blocks`, in one transaction for each span; then raises the epoch
- *   punch    when all readers have passed that epoch: frees the pages behind the last blocks
+ *   punch    when all readers have passed that epoch: frees the pages after the last blocks
  *
  * A trimmed span gets its pages and blocks back when it is full, or when the server is no longer
  * small. One that falls empty goes into quarantine, from where only the housekeeper takes it. So no
@@ -23,10 +23,10 @@
 
 enum shm_trim_pass { SHM_TRIM_SURVEY, SHM_TRIM_RESIZE, SHM_TRIM_PUNCH };
 
-/* Begins with zeros. */
+/* The caller zeroes it first. */
 struct shm_trim {
     enum shm_trim_pass pass;
-    uint64_t next;       /* the span at which the pass goes on */
+    uint64_t next;       /* the span at which the pass continues */
     bool has_surveyed;   /* this process has seen all spans once */
     bool shrinks;        /* this round trims spans */
     bool restores;       /* this round makes all spans whole */

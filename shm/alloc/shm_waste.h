@@ -12,7 +12,7 @@
 
 #include <stdbool.h>
 
-/* A load begins. */
+/* Call it when a load begins. */
 void shm_waste_reset(void);
 /* May an entry of `class` take a block of the class `larger` in this shard? If so, counts that. */
 bool shm_waste_allow(unsigned shard, unsigned class, unsigned larger);

@@ -1,13 +1,13 @@
-/* shm_clock.c - what access clocks say (see shm_clock.h). */
+/* shm_clock.c - see shm_clock.h. */
 #include "shm/index/shm_clock.h"
 
 #include "lib/base/xassert.h"
 
-#define OLD 0x8000u /* the form for what was used long ago */
+#define OLD 0x8000u /* the form for a use long ago */
 #define FINE_MASK 0x7FFFu
 #define OLD_UNIT_BITS 9u   /* of seconds */
-#define AHEAD 60u          /* s that another process's time may be before ours */
-#define COUNT_LAG_MAX 128u /* units that a counter may not have been looked at for */
+#define AHEAD 60u          /* s that another process's time may be ahead of ours */
+#define COUNT_LAG_MAX 128u /* units after which an unused counter gets a new time */
 #define TICKS_AHEAD 32u    /* that another process's time is commonly ahead of ours */
 /* A larger age may really be a recent use, seen by a process that has not run for a while. */
 #define AGE_CERTAIN (SHM_CLOCK_TICKS - 4 * SHM_CLOCK_TURNOVER)
@@ -134,9 +134,9 @@ shm_clock_of_count(const struct shm_clock *c, unsigned count)
     return (uint16_t)(unit_now(c) << 8 | count);
 }
 
-/* One more use, with a chance of 1 to as many as the counter is above its beginning, times the factor. */
+/* Counts one more use, with a chance of 1 in ((count - SHM_CLOCK_COUNT_FIRST) * factor + 1). */
 static unsigned
-counted(struct shm_clock *c, unsigned count)
+count_after_use(struct shm_clock *c, unsigned count)
 {
     uint64_t above = count > SHM_CLOCK_COUNT_FIRST ? count - SHM_CLOCK_COUNT_FIRST : 0;
     if (count == SHM_CLOCK_COUNT_MAX || rand_below(&c->random, above * c->factor + 1) != 0)
@@ -167,7 +167,7 @@ shm_clock_store(struct shm_clock *c, _Atomic uint16_t *clock)
     if (c->kind == SHM_CLOCK_BOTH)
         now = clock_after_hit(c, then);
     else if (c->kind == SHM_CLOCK_HOW_OFTEN)
-        now = shm_clock_of_count(c, counted(c, shm_clock_count(c, then)));
+        now = shm_clock_of_count(c, count_after_use(c, shm_clock_count(c, then)));
     atomic_store_explicit(clock, now, memory_order_relaxed);
 }
 
@@ -179,11 +179,11 @@ shm_clock_first(const struct shm_clock *c)
     return c->kind == SHM_CLOCK_HOW_OFTEN ? shm_clock_of_count(c, SHM_CLOCK_COUNT_FIRST) : c->now;
 }
 
-/* Of two that were used as often the one that was not used for longer goes. */
+/* Of two entries with the same count, the one that has been idle longer is evicted first. */
 uint32_t
 shm_clock_rank(const struct shm_clock *c, uint16_t clock)
 {
-    if (c->kind == SHM_CLOCK_BOTH) /* the policy has just changed, and the clock has yet to */
+    if (c->kind == SHM_CLOCK_BOTH) /* the policy has just changed, but not yet the clock */
         return age_of(c, clock);
     if (c->kind == SHM_CLOCK_WHEN)
         return shm_clock_idle_s(c, clock);

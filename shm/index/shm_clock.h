@@ -1,15 +1,16 @@
-/* shm_clock.h - access clocks: when, or how often, an entry was used, in the 16 bits beside its place in the index.
+/* shm_clock.h - access clocks: 16 bits beside an entry's place in the index, which record when or
+ * how often it was used.
  *
- * What they say depends on what the policy of eviction asks for (memory/evict.h):
+ * Their format depends on the eviction policy (memory/evict.h):
  *
  *   when       0 | seconds : 15             used less than nine hours ago
  *              1 | units of 512 s : 15      longer ago, up to half a year: shm_clock_aged turns the one into the other
  *   how often  time : 8 | counter : 8       the counter grows the more slowly the larger it is, and sinks by one a unit of time
  *   both       tick : 13 | level : 3        when it was last used, and roughly how often
  *
- * The second is Redis's counter, but that its time has 8 bits. The ticks of the third measure
- * stored bytes, not seconds (memory/lrfu.h). Whoever uses an entry stores its clock, with the
- * shard's lock or without, by a relaxed store: two at once are as good as one.
+ * The second is Redis's counter, except that its time has 8 bits. The ticks of the third measure
+ * stored bytes, not seconds (memory/lrfu.h). A process that uses an entry stores its clock, with
+ * the shard's lock or without, by a relaxed store: two simultaneous uses may count as one.
  *
  * Process: all that read keys; one struct shm_clock each. Locks: none. Crash: a clock is never torn.
  */
@@ -24,7 +25,7 @@
 #include "lib/base/rand.h"
 
 #define SHM_CLOCK_COUNT_MAX 255u
-#define SHM_CLOCK_COUNT_FIRST 5u /* of a new key, so that it is not the first to go */
+#define SHM_CLOCK_COUNT_FIRST 5u /* of a new key, so that it is not evicted first */
 #define SHM_CLOCK_IDLE_MAX                                                                         \
     27000u /* s that shm_clock_aged leaves in the first form; it must be called every hour */
 
@@ -39,8 +40,7 @@
 enum shm_clock_kind { SHM_CLOCK_WHEN, SHM_CLOCK_HOW_OFTEN, SHM_CLOCK_BOTH };
 
 struct shm_clock {
-    /* the clock of what is used now; if uses are counted, of what has been used as often as can be
-     * told */
+    /* the clock of an entry that is used now; if uses are counted, with the highest count */
     uint16_t now;
     uint16_t time; /* for both: the present tick, below SHM_CLOCK_TICKS */
     enum shm_clock_kind kind;
@@ -53,11 +53,11 @@ struct shm_clock {
     struct rand random;
 };
 
-/* The time has come to now_s. Before the first use, and whenever a member was changed. */
+/* Sets the time to now_s. Call it before the first use, and whenever a member was changed. */
 void shm_clock_set(struct shm_clock *c, uint32_t now_s);
 
 APART void shm_clock_store(struct shm_clock *c, _Atomic uint16_t *clock);
-/* The entry with this clock is used. */
+/* Records a use of the entry with this clock. */
 static inline void
 shm_clock_touch(struct shm_clock *c, _Atomic uint16_t *clock)
 {
@@ -65,21 +65,21 @@ shm_clock_touch(struct shm_clock *c, _Atomic uint16_t *clock)
         shm_clock_store(c, clock);
 }
 
-/* The clock of an entry that is new, of one that was not used for so long, of one with this counter. */
+/* The clock of a new entry, of one that has been idle so long, and of one with this counter. */
 uint16_t shm_clock_first(const struct shm_clock *c);
 uint16_t shm_clock_of_idle(const struct shm_clock *c, uint64_t idle_s);
 uint16_t shm_clock_of_count(const struct shm_clock *c, unsigned count);
-/* What a clock says now. */
+/* The idle time and the count that a clock means now. */
 uint32_t shm_clock_idle_s(const struct shm_clock *c, uint16_t clock);
 unsigned shm_clock_count(const struct shm_clock *c, uint16_t clock);
-/* How much sooner than others the entry should go: larger is sooner. Not for both. */
+/* The entry's rank for eviction: a larger one is evicted sooner. Not for SHM_CLOCK_BOTH. */
 uint32_t shm_clock_rank(const struct shm_clock *c, uint16_t clock);
-/* For both: the entry's cohort, which is level * SHM_CLOCK_AGES + step of age. */
+/* For SHM_CLOCK_BOTH: the entry's cohort, which is level * SHM_CLOCK_AGES + step of age. */
 unsigned shm_clock_cohort(const struct shm_clock *c, uint16_t clock);
 /* The least age in a cohort, in ticks, and about how often its entries were used. */
 unsigned shm_clock_cohort_age(unsigned cohort);
 unsigned shm_clock_cohort_uses(unsigned cohort);
-/* The same clock in the form that says the same for longer, if it is time for that. */
+/* Converts an old clock to a form that stays valid for longer, before it would wrap. */
 uint16_t shm_clock_aged(const struct shm_clock *c, uint16_t clock);
 
 #endif

@@ -21,7 +21,7 @@ block_of(const struct shm_region *r, shm_off top, unsigned i)
     return shm_db_words_blocks(r) == 1 ? top : ((const volatile shm_off *)shm_at(r, top))[i];
 }
 
-/* A block is not used again while the root refers to it. So the second look at the root tells a
+/* A block is not used again while the root refers to it. So the second load of the root proves to a
  * reader without the lock that it has read an offset. */
 uint64_t
 shm_db_words_get(const struct shm_region *r, const uint64_t *root, unsigned db)
@@ -32,7 +32,7 @@ shm_db_words_get(const struct shm_region *r, const uint64_t *root, unsigned db)
     if (!top)
         return 0;
     const shm_off block = block_of(r, top, db / SHM_DB_WORDS_PER_BLOCK);
-    atomic_thread_fence(memory_order_acquire); /* the offset, then the second look */
+    atomic_thread_fence(memory_order_acquire); /* the offset, then the second load */
     if (__atomic_load_n(root, __ATOMIC_RELAXED) != top)
         return 0;
     return ((const volatile uint64_t *)shm_at(r, block))[db % SHM_DB_WORDS_PER_BLOCK];

@@ -19,7 +19,7 @@ shm_delta_begin(struct shm_keep_sh *k)
         k->frozen[SET] = (struct shm_seq_sh){0};
 }
 
-/* A value's root block has its sequences behind the tree that names the keep. */
+/* A value's root block has its sequences after the tree that names the keep. */
 static struct shm_seq_sh *
 set_at_home(const struct shm_region *r, const struct shm_keep_sh *k)
 {

@@ -1,4 +1,4 @@
-/* shm_delta.h - how a snapshot gets a set that changes in place.
+/* shm_delta.h - lets a snapshot read a set that writers change in place.
  *
  * A set's leaves are ordered by hash, so a few changes of a frozen set (shm_seq.h) would copy all
  * of it. Instead the set's keep (shm_keep.h) has a second set, the delta, in frozen[1]. Both are

@@ -5,7 +5,7 @@
 
 #include "shm/shm_crash.h"
 
-#define READ_MAX 12 /* buckets; if the hints ask for more, they are made anew */
+#define READ_MAX 12 /* buckets; if the hints ask for more, they are rebuilt */
 
 static uint64_t
 all_buckets(const struct shm_segment_sh *s)
@@ -66,7 +66,7 @@ choose_base(const struct shm_segment_sh *s, const int64_t *earliest_ms, int64_t 
     return first_ms == SHM_NEVER ? now_ms : MAX(first_ms, now_ms);
 }
 
-/* The stores are volatile, so a death finds them in this order. */
+/* The stores are volatile, so a killed process has made them in this order. */
 void
 shm_hints_raise(const struct shm_region *r, struct shm_segment_sh *s, uint64_t read,
     const int64_t earliest_ms[SHM_SEGMENT_BUCKETS_MAX], int64_t now_ms)

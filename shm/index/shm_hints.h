@@ -1,4 +1,4 @@
-/* shm_hints.h - expiry hints: which buckets of a segment the sweep has to read.
+/* shm_hints.h - expiry hints, which show the sweep which buckets of a segment it has to read.
  *
  * A segment's min_expiry says that one of up to 378 entries is due. Each bucket also has a hint: no
  * entry in it expires before that time, nor a member of one. So the sweep reads the buckets that

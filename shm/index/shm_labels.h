@@ -1,9 +1,9 @@
-/* shm_labels.h - where a shard keeps its index of the labels of time series.
+/* shm_labels.h - stores a shard's index of the labels of time series.
  *
  *   shard.series_labels ── a word for each database ── struct shm_seq_sh ── records
  *
  * A shard gets these blocks with its first labelled series, so most shards have none. The records
- * are described in types/series/series_index.h. They are in no file: a load makes them anew.
+ * are described in types/series/series_index.h. They are in no file: a load builds them again.
  *
  * Process: all that change keys. Locks: the shard's. Crash: class T. Fails: with tx->want.
  */

@@ -1,7 +1,7 @@
 /* shm_observe.c - clients that observe keys (see shm_observe.h).
  *
- * A shard with observers has one block of chains, chosen by position; a record is linked both ways. The
- * last one that goes takes the block with it.
+ * A shard with observers has one block of chains, chosen by position; a record is linked both ways.
+ * Removing the last record frees the block.
  *
  * Process: workers, housekeeper. Locks: needs the shard's. Crash: class T.
  */
@@ -44,7 +44,7 @@ chain_of(uint64_t position)
     return (unsigned)((position << 16 >> 32) % CHAINS); /* its first bits are the shard's */
 }
 
-/* ---- looking -------------------------------------------------------------------------------- */
+/* ---- lookups --------------------------------------------------------------------------------- */
 
 struct shm_observer_sh *
 shm_observe_next(const struct shm_region *r, unsigned shard, unsigned db, uint64_t position,
@@ -250,7 +250,7 @@ shm_observe_sweep(struct shm_tx *tx, unsigned shard, const uint32_t *spared)
 
 /* ---- the region check ------------------------------------------------------------------------- */
 
-/* Returns how many the chain has. */
+/* Returns the number of records in the chain. */
 static uint32_t
 check_chain(const struct shm_region *r, unsigned shard, const struct chain_sh *chain,
     unsigned number, const struct shm_observe_check *k)

@@ -1,15 +1,16 @@
-/* shm_observe.h - clients that observe keys of a shard: that watch them, or wait for them.
+/* shm_observe.h - records the clients that observe keys of a shard: they watch them, or wait for
+ * them.
  *
- * One record for each client and key, in the key's shard. Those that watch come first, so that a
- * writer need not pass those that wait; these follow in the order in which they came. A shard
- * without any says so in its lock, where who changes a key reads it for nothing.
+ * There is one record for each client and key, in the key's shard. Watchers come first, so that a
+ * writer need not pass the waiters, which follow in the order of their arrival. The number of
+ * records lies beside the shard's lock, so a writer sees at no cost that there are none.
  *
- * Keys are known by database and position: 64 bits of keyed hash, or 50 and the slot in a cluster. So two
- * keys might be taken for one, once in many lifetimes: an observer is then told of a change that was none
- * of its own.
+ * Records identify keys by database and position: 64 bits of keyed hash, or 50 and the slot in a
+ * cluster. So two keys might be taken for one, once in many lifetimes: an observer then learns of a
+ * change to another key.
  *
- * Class T, under the shard's lock. A record is its client's worker's to remove; the generation tells
- * whether that one lives, and what a dead one left is swept.
+ * Records are class T, under the shard's lock. The client's worker removes them. A record's
+ * generation shows whether that worker lives, and a sweep removes the records of dead ones.
  */
 #ifndef KVSTASH_SHM_OBSERVE_H
 #define KVSTASH_SHM_OBSERVE_H
@@ -19,24 +20,24 @@
 
 enum shm_observer_kind { SHM_OBSERVER_WATCHES, SHM_OBSERVER_WAITS };
 
-/* In the state of one that waits: its client is also told when the key is deleted. */
+/* In a waiter's state: its client is also woken when the key is deleted. */
 #define SHM_OBSERVER_NEEDS_KEY (1u << 4)
-/* In the state of one that watches: its client may still use it after its worker's death. */
+/* In the state of a watcher: its client may still use it after its worker's death. */
 #define SHM_OBSERVER_LASTS (1u << 5)
 
 struct shm_observer_sh {
     uint64_t next, prev; /* in its chain; 0: its ends */
     uint64_t position;   /* of the key */
-    uint64_t id;         /* told by the worker, which knows its client by it */
+    uint64_t id;         /* the worker's number for the client */
     uint32_t generation; /* of the worker */
     uint16_t slot, kind; /* the worker's; enum shm_observer_kind */
     uint32_t db;
-    uint32_t state;          /* what the observer is to know of the key; clients/watch.h */
-    struct shm_blob_sh what; /* what it waits with; command/wait.h */
+    uint32_t state;          /* what has happened to the key; clients/watch.h */
+    struct shm_blob_sh what; /* the request that waits; command/wait.h */
 };
 
-/* Adds a record with these members (the links do not count): one that waits behind all others of its
- * key, one that watches in front of them. NULL: tx->want. */
+/* Adds a record with these members, except for the links: a waiter after all others of its key, a
+ * watcher before them. NULL: tx->want. */
 struct shm_observer_sh *shm_observe_add(struct shm_tx *tx, unsigned shard,
     const struct shm_observer_sh *like, const char *what, size_t len);
 bool shm_observe_remove(struct shm_tx *tx, unsigned shard, struct shm_observer_sh *o);
@@ -47,10 +48,10 @@ typedef int64_t shm_observe_rank_fn(const struct shm_region *r, const struct shm
 struct shm_observer_sh *shm_observe_sort_last(struct shm_tx *tx, unsigned shard, uint64_t position,
     shm_observe_rank_fn *rank, struct shm_observer_sh *near);
 
-/* The next of a key's observers behind `o`, NULL: the first. */
+/* The key's next observer after `o`, or its first one if `o` is NULL. */
 struct shm_observer_sh *shm_observe_next(const struct shm_region *r, unsigned shard, unsigned db,
     uint64_t position, const struct shm_observer_sh *o);
-/* The next of all that the shard has. */
+/* The same among all observers of the shard. */
 struct shm_observer_sh *shm_observe_next_of_all(
     const struct shm_region *r, unsigned shard, const struct shm_observer_sh *o);
 
@@ -80,9 +81,9 @@ shm_observe_lives(const struct shm_region *r, const struct shm_observer_sh *o)
         o->generation;
 }
 
-/* Removes some of those whose workers are gone, in a transaction that holds the shard. A watcher with
- * SHM_OBSERVER_LASTS stays if its generation is spared[its slot] or later; NULL spares none. True:
- * there may be more. */
+/* Removes some observers whose workers are gone, in a transaction that holds the shard. A watcher
+ * with SHM_OBSERVER_LASTS stays if its generation is spared[its slot] or later; NULL spares none.
+ * True: there may be more. */
 bool shm_observe_sweep(struct shm_tx *tx, unsigned shard, const uint32_t *spared);
 
 /* For the region check: reaches all blocks. */

@@ -1,4 +1,4 @@
-/* shm_prefixes.h - a Bloom filter that tells in a few instructions that a key has none of a set of
+/* shm_prefixes.h - a Bloom filter that shows in a few instructions that a key has none of a set of
  * prefixes. Each write on a server with a search index asks it.
  *
  * Prefixes are grouped by their first byte. A group hashes one window of four bytes: those at the

@@ -1,9 +1,10 @@
 /* shm_records.c - records in the leaves of a sequence (see shm_records.h).
  *
- * A leaf has room in front of its records and behind them, so what is taken from the ends moves nothing, and a change in
- * the middle moves the shorter side. A full leaf is dealt out to fresh ones, which need no notes: to a larger block first;
- * then, at the sequence's ends and where records come in a row, it is cut where the new one stands, so that leaves stay
- * full; else in halves. A leaf less than a quarter full joins a neighbour.
+ * A leaf has room before and after its records, so a removal at either end moves nothing, and a
+ * change in the middle moves the shorter side. A full leaf is copied into fresh ones, which need no
+ * undo records. First it grows into a larger block. After that it splits: at the new record if that
+ * is at an end of the sequence or insertions are sequential, so that leaves stay full; else in
+ * halves. A leaf that is less than a quarter full joins a neighbour.
  *
  * Process, Locks, Crash, Fails: as shm_seq.c.
  */
@@ -34,9 +35,10 @@ room_in(const struct shm_records *t, size_t bytes)
 
 /* ---- finding -------------------------------------------------------------------------------------- */
 
-/* A place behind a leaf's last record becomes that of the next leaf's first. False: it is behind the last. */
+/* Moves a place after a leaf's last record to the next leaf's first. False: there is no next
+ * leaf. */
 static bool
-settle(const struct shm_records *t, struct shm_record_place *p)
+normalize_place(const struct shm_records *t, struct shm_record_place *p)
 {
     if (p->at < p->path.leaf->count)
         return true;
@@ -60,11 +62,11 @@ shm_records_next(const struct shm_records *t, struct shm_record_place *p)
         p->record = record_of(t, leaf_of(&p->path), ++p->at);
         return true;
     }
-    if (p->record && settle(t, p))
+    if (p->record && normalize_place(t, p))
         p->at++;
     struct shm_record_place next = *p;
     p->record = NULL;
-    if (!settle(t, &next))
+    if (!normalize_place(t, &next))
         return false;
     *p = next;
     p->record = record_of(t, leaf_of(&p->path), p->at);
@@ -89,9 +91,9 @@ shm_records_rank(const struct shm_records *t, const struct shm_record_place *p)
     return t->seq.sh->root ? shm_seq_before(&t->seq, &p->path) + p->at : 0;
 }
 
-/* How a record stands to what is sought. */
+/* Compares a record with the sought one. */
 static int
-compare(
+compare_record(
     const struct shm_records *t, const uint64_t *record, const uint64_t *key, const void *sought)
 {
     for (unsigned i = 0; i < t->seq.words; i++)
@@ -112,7 +114,7 @@ tie_first(const struct shm_seq *s, const struct shm_leaf_sh *leaf, const void *s
     const struct tie *tie = sought;
     const struct shm_records_leaf_sh *f = (const struct shm_records_leaf_sh *)(const void *)leaf;
     (void)s;
-    return compare(tie->records, record_of(tie->records, f, 0), tie->key, tie->sought);
+    return compare_record(tie->records, record_of(tie->records, f, 0), tie->key, tie->sought);
 }
 
 bool
@@ -131,17 +133,17 @@ shm_records_find(const struct shm_records *t, const uint64_t *key, const void *s
     while (low < high) {
         unsigned middle = (low + high) / 2;
         const uint64_t *record = records + middle * width; /* its first word mostly decides */
-        if (*record != first ? *record < first : compare(t, record, key, sought) < 0)
+        if (*record != first ? *record < first : compare_record(t, record, key, sought) < 0)
             low = middle + 1;
         else
             high = middle;
     }
     p->at = low;
     struct shm_record_place found = *p;
-    if (!settle(t, &found))
+    if (!normalize_place(t, &found))
         return false;
     p->record = record_of(t, leaf_of(&found.path), found.at);
-    return compare(t, p->record, key, sought) == 0;
+    return compare_record(t, p->record, key, sought) == 0;
 }
 
 /* ---- changes within a leaf, which is owned ------------------------------------------------------------ */
@@ -152,9 +154,9 @@ note_records(const struct shm_records *t, struct shm_records_leaf_sh *f, unsigne
     return shm_tx_note(t->seq.tx, record_of(t, f, from), 8u * n * t->width);
 }
 
-/* Moves n records by some places; what they are moved over was noted. */
+/* Moves n records by some places; the caller has noted the bytes that they overwrite. */
 static void
-move(const struct shm_records *t, struct shm_records_leaf_sh *f, unsigned from, unsigned n,
+shift_records(const struct shm_records *t, struct shm_records_leaf_sh *f, unsigned from, unsigned n,
     int places)
 {
     uint64_t *p = record_of(t, f, from);
@@ -163,14 +165,14 @@ move(const struct shm_records *t, struct shm_records_leaf_sh *f, unsigned from, 
 }
 
 static bool
-put_in(
+insert_in_leaf(
     const struct shm_records *t, struct shm_records_leaf_sh *f, unsigned i, const uint64_t *record)
 {
     unsigned n = f->head.count;
     bool front = f->from > 0 && (i < n / 2 || f->from + n == f->room);
     if (!shm_tx_note(t->seq.tx, f, HEAD) || !note_records(t, f, front ? 0 : i, front ? i : n - i))
         return false;
-    move(t, f, front ? 0 : i, front ? i : n - i, front ? -1 : 1);
+    shift_records(t, f, front ? 0 : i, front ? i : n - i, front ? -1 : 1);
     f->from -= front;
     f->head.count++;
     f->last = (uint16_t)i;
@@ -179,23 +181,24 @@ put_in(
     return true;
 }
 
-/* Takes m records out, of which the leaf has more. Their places may be written again before the commit: they are noted. */
+/* Removes m records, of which the leaf has more. It notes their places, because these may be
+ * written again before the commit. */
 static bool
-take_out(const struct shm_records *t, struct shm_records_leaf_sh *f, unsigned i, unsigned m)
+remove_from_leaf(const struct shm_records *t, struct shm_records_leaf_sh *f, unsigned i, unsigned m)
 {
     unsigned n = f->head.count, behind = n - i - m;
     bool front = i < behind;
     if (!shm_tx_note(t->seq.tx, f, HEAD) ||
         !note_records(t, f, front ? 0 : i, front ? i + m : n - i))
         return false;
-    move(t, f, front ? 0 : i + m, front ? i : behind, front ? (int)m : -(int)m);
+    shift_records(t, f, front ? 0 : i + m, front ? i : behind, front ? (int)m : -(int)m);
     f->from += front ? m : 0;
     f->head.count = (uint16_t)(n - m);
     SHM_POINT();
     return true;
 }
 
-/* ---- leaves anew ---------------------------------------------------------------------------------------- */
+/* ---- rebuilding leaves ----------------------------------------------------------------------- */
 
 /* A fresh leaf with n records, and with room for `spare` more unless it is full; `front`: they are expected in front.
  * NULL: tx->want. */
@@ -222,30 +225,32 @@ leaf_new(
 }
 
 static bool
-is_end(const struct shm_records *t, const struct shm_path *p, bool last)
+is_end_leaf(const struct shm_records *t, const struct shm_path *p, bool last)
 {
     struct shm_path beside = *p;
     return !(last ? shm_seq_next : shm_seq_prev)(&t->seq, &beside);
 }
 
-/* Where a leaf that is full with n records is cut when one more comes to place i: so many of the n + 1 stay in front. */
+/* Where a full leaf with n records splits for an insertion at place i: how many of the n + 1 go
+ * into the first leaf. */
 static unsigned
-cut_at(const struct shm_records *t, const struct shm_path *p, unsigned i)
+split_point(const struct shm_records *t, const struct shm_path *p, unsigned i)
 {
     const struct shm_records_leaf_sh *f = leaf_of(p);
     unsigned n = f->head.count;
     if (f->room < room_in(t, SHM_RECORDS_BYTES))
         return n + 1;
-    if (i == n && (i == f->last + 1u || is_end(t, p, true)))
+    if (i == n && (i == f->last + 1u || is_end_leaf(t, p, true)))
         return n;
-    if (i == 0 && (f->last == 0 || is_end(t, p, false)))
+    if (i == 0 && (f->last == 0 || is_end_leaf(t, p, false)))
         return 1;
     return i == f->last + 1u ? i + 1 : (n + 1) / 2;
 }
 
-/* Puts fresh leaves with these records in the place of `gone` ones: the first `cut` in one, the others in another. */
+/* Replaces `gone` leaves by fresh ones with these records: the first `cut` in one, the others in
+ * another. */
 static bool
-deal(const struct shm_records *t, struct shm_path *p, unsigned gone, const uint64_t *all,
+replace_leaves(const struct shm_records *t, struct shm_path *p, unsigned gone, const uint64_t *all,
     unsigned n, unsigned cut)
 {
     struct shm_seq_new new[2];
@@ -261,16 +266,17 @@ shm_records_insert(const struct shm_records *t, struct shm_record_place *p, cons
 {
     uint64_t all[RECORDS_MAX + SHM_RECORDS_WIDTH];
     if (!t->seq.sh->root)
-        return deal(t, &p->path, 0, record, 1, 1);
+        return replace_leaves(t, &p->path, 0, record, 1, 1);
     struct shm_records_leaf_sh *f = leaf_of(&p->path);
     unsigned n = f->head.count, w = t->width;
     if (n < f->room)
-        return shm_seq_own(&t->seq, &p->path) && put_in(t, leaf_of(&p->path), p->at, record) &&
+        return shm_seq_own(&t->seq, &p->path) &&
+            insert_in_leaf(t, leaf_of(&p->path), p->at, record) &&
             shm_seq_recount(&t->seq, &p->path);
     memcpy(all, record_of(t, f, 0), 8u * p->at * w);
     memcpy(all + (size_t)p->at * w, record, 8u * w);
     memcpy(all + (size_t)(p->at + 1) * w, record_of(t, f, p->at), 8u * (n - p->at) * w);
-    return deal(t, &p->path, 1, all, n + 1, cut_at(t, &p->path, p->at));
+    return replace_leaves(t, &p->path, 1, all, n + 1, split_point(t, &p->path, p->at));
 }
 
 bool
@@ -286,9 +292,9 @@ shm_records_append(const struct shm_records *t, const uint64_t *records, size_t 
     return true;
 }
 
-/* Joins the path's leaf with a neighbour if both fill little. */
+/* Joins the path's leaf with a neighbour if both are sparse. */
 static bool
-join(const struct shm_records *t, struct shm_path *p)
+join_sparse_leaves(const struct shm_records *t, struct shm_path *p)
 {
     uint64_t all[RECORDS_MAX];
     unsigned full = room_in(t, SHM_RECORDS_BYTES), n = p->leaf->count;
@@ -302,7 +308,7 @@ join(const struct shm_records *t, struct shm_path *p)
     memcpy(all, record_of(t, left, 0), 8u * n * t->width);
     memcpy(all + (size_t)n * t->width, record_of(t, right, 0), 8u * right->head.count * t->width);
     n += right->head.count;
-    return deal(t, p, 2, all, n, n);
+    return replace_leaves(t, p, 2, all, n, n);
 }
 
 /* Removes m records from place `at` of the path's leaf on. */
@@ -311,14 +317,14 @@ remove_some(const struct shm_records *t, struct shm_path *p, unsigned at, unsign
 {
     if (m == p->leaf->count)
         return shm_seq_splice(&t->seq, p, 1, NULL, 0);
-    return shm_seq_own(&t->seq, p) && take_out(t, leaf_of(p), at, m) &&
-        shm_seq_recount(&t->seq, p) && join(t, p);
+    return shm_seq_own(&t->seq, p) && remove_from_leaf(t, leaf_of(p), at, m) &&
+        shm_seq_recount(&t->seq, p) && join_sparse_leaves(t, p);
 }
 
 bool
 shm_records_remove(const struct shm_records *t, struct shm_record_place *p)
 {
-    xassert(p->record && settle(t, p));
+    xassert(p->record && normalize_place(t, p));
     return remove_some(t, &p->path, p->at, 1);
 }
 
@@ -326,7 +332,7 @@ bool
 shm_records_write(const struct shm_records *t, struct shm_record_place *p, unsigned word,
     const uint64_t *words, unsigned n)
 {
-    xassert(p->record && settle(t, p) && word + n <= t->width);
+    xassert(p->record && normalize_place(t, p) && word + n <= t->width);
     if (!shm_seq_own(&t->seq, &p->path))
         return false;
     uint64_t *record = record_of(t, leaf_of(&p->path), p->at);
@@ -359,7 +365,7 @@ struct copying {
 
 /* A shm_seq_copied_fn. */
 static void
-copied(void *arg, struct shm_leaf_sh *leaf)
+update_copied_leaf(void *arg, struct shm_leaf_sh *leaf)
 {
     const struct copying *c = arg;
     struct shm_records_leaf_sh *f = (struct shm_records_leaf_sh *)(void *)leaf;
@@ -374,5 +380,5 @@ shm_records_copy(
     const struct shm_records *t, const struct shm_seq_sh *from, shm_records_copy_fn *fn, void *arg)
 {
     struct copying c = {t, fn, arg};
-    return shm_seq_copy(&t->seq, from, copied, &c);
+    return shm_seq_copy(&t->seq, from, update_copied_leaf, &c);
 }

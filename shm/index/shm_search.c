@@ -1,4 +1,4 @@
-/* shm_search.c - the region's check of what search keeps (see shm_search.h).
+/* shm_search.c - checks the structures of search indexes for the region check (see shm_search.h).
  *
  * Process: any, with all shard locks held. Crash: it only reads.
  */

@@ -1,4 +1,5 @@
-/* shm_search.h - what search indexes keep in the region (search/README.md explains the mechanism).
+/* shm_search.h - the structures that search indexes keep in the region (search/README.md explains
+ * the mechanism).
  *
  *     shard's word `search` -> root -> index -> index -> ...
  *                               |        |- definition: the commands that made it
@@ -67,8 +68,8 @@ struct shm_search_list_sh {
     /* SHARD */
     struct shm_blob_sh records; /* each is a struct shm_search_record_sh and the key */
     uint64_t noted;             /* changes ever noted */
-    uint64_t writer;            /* tells the transaction that noted the last one */
-    uint64_t unrecorded;        /* unpublished deletions that have no record, for want of memory */
+    uint64_t writer;            /* identifies the transaction that noted the last one */
+    uint64_t unrecorded;        /* unpublished deletions that have no record, for lack of memory */
     /* SHARD and HOME together; either one is enough to read them */
     uint64_t start;     /* byte of `records` at which the first unpublished one begins */
     uint64_t published; /* changes ever published */

@@ -1,12 +1,14 @@
-/* shm_seq.c - the counted tree: finding, and changing by putting children in the place of others (see shm_seq.h).
+/* shm_seq.c - searches the counted tree, and changes it by replacing children (see shm_seq.h).
  *
- * All that changes the tree's form is one thing: some neighbouring children of a node go, others come in their place
- * (`replace`). What fits is done in the node. Else its children are dealt out anew to one or two fresh nodes, which take
- * its place in the node above, in the same way. A fresh node needs no notes, so that costs no more than to shift one.
+ * One operation makes all changes to the tree's shape: replace_children replaces some neighbouring
+ * children of a node by others. If the result fits, the node changes in place. Otherwise its
+ * children go into one or two fresh nodes, which replace it in the node above in the same way. A
+ * fresh node needs no undo records, so that costs no more than shifting one.
  *
- * Nodes lie in blocks of a few sizes. A node that is full grows, then splits: in halves, but at the sequence's ends the old
- * one stays full and the new one begins with what is new. A node that loses children and is less than a quarter full joins
- * a neighbour, so the number of levels stays within SHM_SEQ_LEVELS.
+ * Nodes lie in blocks of a few sizes. A node that is full grows, then splits: in halves, but at the
+ * sequence's ends the old one stays full and the new one begins with the new children. A node that
+ * loses children and is less than a quarter full joins a neighbour, so the number of levels stays
+ * within SHM_SEQ_LEVELS.
  *
  * Process: all that touch values. Locks: the shard's. Crash: class T. Fails: tx->want.
  */
@@ -22,7 +24,7 @@
 #define LEVEL_SHIFT 56u
 #define CHILDREN_MAX ((SHM_SEQ_NODE_BYTES - sizeof(struct shm_seq_node_sh)) / 16)
 
-#define GONE_MAX 2u /* leaves that one splice lets go */
+#define GONE_MAX 2u /* leaves that one splice releases */
 
 /* A child as the node above sees it. */
 struct part {
@@ -46,8 +48,9 @@ shm_seq_leaves(const struct shm_region *r, const struct shm_seq_sh *sh)
     return shm_seq_levels(sh) ? node_at(r, shm_seq_root(sh))->leaves : sh->root != 0;
 }
 
-/* The child that has the element, whose index becomes the one in the child. `all`: elements below the node. Looks from the nearer
- * end, because most elements come and go at a sequence's ends. */
+/* The child that has the element, whose index becomes the one in the child. `all`: elements below
+ * the node. It searches from the nearer end, because most elements come and go at a sequence's
+ * ends. */
 static unsigned
 child_with(const struct shm_seq_node_sh *n, uint64_t all, uint64_t *index)
 {
@@ -87,7 +90,7 @@ shm_seq_at(const struct shm_seq *s, uint64_t index, struct shm_path *p)
 
 /* Follows the first (or last) children from level l down. */
 static void
-go_down(const struct shm_seq *s, struct shm_path *p, unsigned l, bool last)
+descend_to_edge(const struct shm_seq *s, struct shm_path *p, unsigned l, bool last)
 {
     shm_region_rest(s->region);
     shm_off off = l ? shm_seq_children(p->node[l - 1])[p->at[l - 1]] : shm_seq_root(s->sh);
@@ -108,7 +111,7 @@ shm_seq_next(const struct shm_seq *s, struct shm_path *p)
     if (l == 0)
         return false;
     p->at[l - 1]++;
-    go_down(s, p, l, false);
+    descend_to_edge(s, p, l, false);
     return true;
 }
 
@@ -121,7 +124,7 @@ shm_seq_prev(const struct shm_seq *s, struct shm_path *p)
     if (l == 0)
         return false;
     p->at[l - 1]--;
-    go_down(s, p, l, true);
+    descend_to_edge(s, p, l, true);
     return true;
 }
 
@@ -144,8 +147,8 @@ compare_keys(const uint64_t *a, const uint64_t *b, unsigned words)
     return 0;
 }
 
-/* The last child from `low` on, below `high`, whose key stands to this one in no greater way than `most`; low's is not
- * looked at. */
+/* The last child in [low, high) whose key compares with this one as `most` or less. It does not
+ * read the key of `low`. */
 static unsigned
 last_child(
     const struct shm_seq_node_sh *n, unsigned low, unsigned high, const uint64_t *key, int most)
@@ -238,7 +241,7 @@ shm_seq_behind_all(const struct shm_seq *s, const struct shm_leaf_sh *leaf, cons
     return -1;
 }
 
-/* ---- what a snapshot needs --------------------------------------------------------------------------- */
+/* ---- blocks that a snapshot needs ------------------------------------------------------------ */
 
 static uint32_t
 birth_now(const struct shm_seq *s)
@@ -254,16 +257,16 @@ is_frozen(const struct shm_seq *s)
         !shm_cut_is_broken(s->region, s->keep->epoch);
 }
 
-/* ... and of it what was born then? */
+/* Does it also need a block that was born in this epoch? */
 static bool
 is_needed(const struct shm_seq *s, uint32_t birth)
 {
     return is_frozen(s) && (int32_t)(s->keep->epoch - birth) > 0;
 }
 
-/* The living tree does without this block. */
+/* Removes a block from the live tree: frees it, or leaves it to the snapshot's keep. */
 static bool
-let_go(const struct shm_seq *s, const void *block, uint32_t birth)
+release_block(const struct shm_seq *s, const void *block, uint32_t birth)
 {
     shm_off off = shm_off_of(s->region, block);
     if (is_needed(s, birth))
@@ -272,9 +275,10 @@ let_go(const struct shm_seq *s, const void *block, uint32_t birth)
     return true;
 }
 
-/* ... and without this subtree, or leaf, with all that it refers to. Of that some may be needed, however young the top is. */
+/* The same for a subtree or leaf, with all that it refers to. A snapshot may need some of that,
+ * however young the top is. */
 static bool
-let_go_whole(const struct shm_seq *s, shm_off off, unsigned levels)
+release_subtree(const struct shm_seq *s, shm_off off, unsigned levels)
 {
     struct shm_leaf_sh *leaf = shm_at(s->region, off);
     if (levels || leaf->refers ? is_frozen(s) : is_needed(s, leaf->birth))
@@ -292,14 +296,14 @@ shm_seq_release_blob(const struct shm_seq *s, uint32_t birth, const struct shm_b
         s->tx, s->shard, s->keep, b->root, b->len > SHM_BLOB_LEAF ? SHM_PART_TREE : SHM_PART_BLOCK);
 }
 
-/* The word that refers to what hangs at level l of the path (of as many levels as there are: the leaf). */
+/* The word that refers to the node at level l of the path; at the last level, to the leaf. */
 static uint64_t *
 word_of(const struct shm_seq *s, const struct shm_path *p, unsigned l)
 {
     return l ? &shm_seq_children(p->node[l - 1])[p->at[l - 1]] : &s->sh->root;
 }
 
-/* Hangs a copy in the place of a block that a snapshot needs. NULL: tx->want. */
+/* Replaces a block that a snapshot needs by a copy. NULL: tx->want. */
 static void *
 copy_block(const struct shm_seq *s, const struct shm_path *p, unsigned l, const void *old)
 {
@@ -346,24 +350,25 @@ own_path(const struct shm_seq *s, struct shm_path *p)
 
 /* Elements of the path's leaf, as the tree counts them. */
 static uint64_t
-counted(const struct shm_seq *s, const struct shm_path *p)
+counted_in_tree(const struct shm_seq *s, const struct shm_path *p)
 {
     unsigned levels = shm_seq_levels(s->sh);
     return levels ? shm_seq_counts(p->node[levels - 1])[p->at[levels - 1]] : s->sh->count;
 }
 
-/* A change takes the leaf's count over into the tree. If damage has altered that count, no check could tell afterwards. So this
- * function and shm_seq_splice compare the two first. */
+/* A change takes the leaf's count over into the tree. If damage has altered that count, no check
+ * could detect it afterwards. So this function and shm_seq_splice compare the two first. */
 bool
 shm_seq_own(const struct shm_seq *s, struct shm_path *p)
 {
-    xassert(p->leaf->count == counted(s, p));
+    xassert(p->leaf->count == counted_in_tree(s, p));
     return !s->keep || own_path(s, p);
 }
 
 /* ---- counts ---------------------------------------------------------------------------------------- */
 
-/* What hangs at level `end` of the path has so many elements and leaves more (or less). */
+/* Adds so many elements and leaves, perhaps negative numbers, to the counts above level `end` of
+ * the path. */
 static bool
 add_above(const struct shm_seq *s, const struct shm_path *p, unsigned end, uint64_t elements,
     uint64_t leaves)
@@ -382,10 +387,10 @@ bool
 shm_seq_recount(const struct shm_seq *s, const struct shm_path *p)
 {
     xassert_debug(p->leaf->count >= 1 && !is_needed(s, p->leaf->birth));
-    return add_above(s, p, shm_seq_levels(s->sh), p->leaf->count - counted(s, p), 0);
+    return add_above(s, p, shm_seq_levels(s->sh), p->leaf->count - counted_in_tree(s, p), 0);
 }
 
-/* ---- nodes anew --------------------------------------------------------------------------------------- */
+/* ---- rebuilding nodes ------------------------------------------------------------------------ */
 
 static unsigned
 room_in(size_t bytes, unsigned words)
@@ -427,7 +432,7 @@ part_write(const struct shm_seq_node_sh *n, unsigned i, const struct part *part)
     memcpy(shm_seq_key(n, i), part->key, 8u * n->words);
 }
 
-/* A fresh node over n children; *whole: it as a child. */
+/* Creates a node over n children; *whole describes it as a child. */
 static bool
 node_new(const struct shm_seq *s, unsigned level, const struct part *parts, unsigned n,
     struct part *whole)
@@ -454,13 +459,14 @@ node_new(const struct shm_seq *s, unsigned level, const struct part *parts, unsi
     return true;
 }
 
-/* Some neighbouring children of a node, and what comes in their place. */
+/* Some neighbouring children of a node, and their replacements. */
 struct change {
     unsigned gone, n;
     const struct part *parts;
 };
 
-/* In the node, where there is room. What is behind moves; what is given up is noted, for somebody may write there again. */
+/* Applies a change within a node that has room, and shifts the later children. It also notes the
+ * released bytes, because they may be written again. */
 static bool
 change_node(const struct shm_seq *s, struct shm_seq_node_sh *n, unsigned at, const struct change *c)
 {
@@ -482,7 +488,7 @@ change_node(const struct shm_seq *s, struct shm_seq_node_sh *n, unsigned at, con
     return c->gone == c->n || shm_tx_set16(s->tx, &n->n, (uint16_t)(old + c->n - c->gone));
 }
 
-/* The sequence's root is another now: nothing, one child, or several, of which a node is made. */
+/* Replaces the root by nothing, by one child, or by a new node over several. */
 static bool
 change_root(const struct shm_seq *s, unsigned levels, const struct change *c)
 {
@@ -499,7 +505,7 @@ change_root(const struct shm_seq *s, unsigned levels, const struct change *c)
             break;
         top.child = shm_seq_children(n)[0];
         levels--;
-        if (!let_go(s, n, n->birth))
+        if (!release_block(s, n, n->birth))
             return false;
     }
     return shm_tx_set64(
@@ -518,7 +524,8 @@ is_at_end(const struct shm_path *p, unsigned l, bool last)
 
 /* How many of n children the first of two nodes gets. */
 static unsigned
-deal(const struct shm_path *p, unsigned l, unsigned full, unsigned n, unsigned at, unsigned behind)
+split_point(
+    const struct shm_path *p, unsigned l, unsigned full, unsigned n, unsigned at, unsigned behind)
 {
     if (behind == 0 && is_at_end(p, l, true))
         return full;
@@ -527,7 +534,7 @@ deal(const struct shm_path *p, unsigned l, unsigned full, unsigned n, unsigned a
     return n / 2;
 }
 
-/* The key of the node at level l of the path; NULL: no element stands in front of it. */
+/* The key of the node at level l of the path; NULL: no element comes before it. */
 static const uint64_t *
 key_of(const struct shm_path *p, unsigned l)
 {
@@ -536,10 +543,10 @@ key_of(const struct shm_path *p, unsigned l)
     return l ? shm_seq_key(p->node[l - 1], p->at[l - 1]) : NULL;
 }
 
-/* The children of a node with this key as they will be. */
+/* Lists the children that a node with this key will have after the change. */
 static unsigned
-gather(const struct shm_seq_node_sh *n, const uint64_t *key, unsigned at, const struct change *c,
-    struct part *all)
+list_children(const struct shm_seq_node_sh *n, const uint64_t *key, unsigned at,
+    const struct change *c, struct part *all)
 {
     unsigned m = 0;
     for (unsigned i = 0; i < at; i++)
@@ -553,7 +560,7 @@ gather(const struct shm_seq_node_sh *n, const uint64_t *key, unsigned at, const 
     return m;
 }
 
-/* Children to be dealt out to fresh nodes. */
+/* Children that go into fresh nodes. */
 struct gathered {
     struct part *part;
     unsigned n;
@@ -564,7 +571,8 @@ struct gathered {
 /* Adds the children of the node beside the one at level l, if they have the same node above them; the path then leads to
  * the left one of the two. NULL: there is none. */
 static struct shm_seq_node_sh *
-gather_beside(const struct shm_seq *s, struct shm_path *p, unsigned l, struct gathered *all)
+add_neighbour_children(
+    const struct shm_seq *s, struct shm_path *p, unsigned l, struct gathered *all)
 {
     const struct change none = {0};
     const struct shm_seq_node_sh *above = l ? p->node[l - 1] : NULL;
@@ -574,16 +582,16 @@ gather_beside(const struct shm_seq *s, struct shm_path *p, unsigned l, struct ga
     unsigned at = left ? --p->at[l - 1] : p->at[l - 1] + 1u;
     struct shm_seq_node_sh *other = node_at(s->region, shm_seq_children(above)[at]);
     all->part -= left ? other->n : 0;
-    gather(other, at > 0 ? shm_seq_key(above, at) : key_of(p, l), 0, &none,
+    list_children(other, at > 0 ? shm_seq_key(above, at) : key_of(p, l), 0, &none,
         left ? all->part : all->part + all->n);
     all->n += other->n;
     return other;
 }
 
-/* Deals the children of a changed node out to fresh ones, with those of a neighbour if it has few left. *c: what that is
- * for the node above. */
+/* Distributes the children of a changed node over fresh ones, with those of a neighbour if it has
+ * few left. *c becomes the change for the node above. */
 static bool
-rebuild(
+rebuild_node(
     const struct shm_seq *s, struct shm_path *p, unsigned l, struct change *c, struct part whole[2])
 {
     struct gathered all;
@@ -591,24 +599,25 @@ rebuild(
     unsigned at = p->at[l], behind = n->n - at - c->gone,
              full = room_in(SHM_SEQ_NODE_BYTES, s->words), first;
     all.part = all.room + CHILDREN_MAX;
-    all.n = gather(n, key_of(p, l), at, c, all.part);
+    all.n = list_children(n, key_of(p, l), at, c, all.part);
     if (c->n < c->gone && all.n > 0 && all.n < full / 4)
-        other = gather_beside(s, p, l, &all);
+        other = add_neighbour_children(s, p, l, &all);
     if (all.n <= (other ? full * 3 / 4 : full))
         first = all.n;
     else
-        first = other ? all.n / 2 : deal(p, l, full, all.n, at, behind);
+        first = other ? all.n / 2 : split_point(p, l, full, all.n, at, behind);
     if ((first > 0 && !node_new(s, n->level, all.part, first, &whole[0])) ||
         (first < all.n && !node_new(s, n->level, all.part + first, all.n - first, &whole[1])))
         return false;
     *c = (struct change){.gone = other ? 2 : 1, .n = (first > 0) + (first < all.n), .parts = whole};
-    return let_go(s, n, n->birth) && (!other || let_go(s, other, other->birth));
+    return release_block(s, n, n->birth) && (!other || release_block(s, other, other->birth));
 }
 
-/* Does the change happen in the node itself? Not if there is no room, nothing is left, or so little that it should join
- * another. */
+/* Can the node change in place? Not if it lacks room, becomes empty, or keeps so few children that
+ * it should join another. */
 static bool
-is_simple(const struct shm_seq *s, const struct shm_path *p, unsigned l, const struct change *c)
+changes_in_place(
+    const struct shm_seq *s, const struct shm_path *p, unsigned l, const struct change *c)
 {
     const struct shm_seq_node_sh *n = p->node[l];
     unsigned m = n->n + c->n - c->gone;
@@ -620,21 +629,21 @@ is_simple(const struct shm_seq *s, const struct shm_path *p, unsigned l, const s
                   : p->node[l - 1]->n == 1 || m >= room_in(SHM_SEQ_NODE_BYTES, s->words) / 4;
 }
 
-/* Puts parts in the place of children of the node above level l of the path, whose nodes are owned; with l 0 in the
- * place of the root. The sequence has so many elements and leaves more then. */
+/* Replaces children of the node above level l of the path, whose nodes are owned; with l 0,
+ * replaces the root. The sequence gains so many elements and leaves. */
 static bool
-replace(const struct shm_seq *s, struct shm_path *p, unsigned l, struct change c, uint64_t elements,
-    uint64_t leaves)
+replace_children(const struct shm_seq *s, struct shm_path *p, unsigned l, struct change c,
+    uint64_t elements, uint64_t leaves)
 {
     struct part whole[2];
     unsigned levels = shm_seq_levels(s->sh);
     for (; l > 0; l--) {
         struct shm_seq_node_sh *n = p->node[l - 1];
-        if (is_simple(s, p, l - 1, &c))
+        if (changes_in_place(s, p, l - 1, &c))
             return change_node(s, n, p->at[l - 1], &c) &&
                 (!leaves || shm_tx_set64(s->tx, &n->leaves, n->leaves + leaves)) &&
                 add_above(s, p, l - 1, elements, leaves);
-        if (!rebuild(s, p, l - 1, &c, whole))
+        if (!rebuild_node(s, p, l - 1, &c, whole))
             return false;
     }
     return change_root(s, levels, &c) && add_above(s, p, 0, elements, 0);
@@ -748,9 +757,9 @@ is_among(const struct shm_leaf_sh *leaf, const struct shm_seq_new *new, unsigned
     return false;
 }
 
-/* The path's leaf, or the i-th behind it under the same node. */
+/* The path's leaf, or the i-th after it under the same node. */
 static struct shm_leaf_sh *
-leaf_behind(const struct shm_seq *s, const struct shm_path *p, unsigned i)
+leaf_after(const struct shm_seq *s, const struct shm_path *p, unsigned i)
 {
     unsigned levels = shm_seq_levels(s->sh);
     if (i == 0)
@@ -769,7 +778,7 @@ shm_seq_splice(const struct shm_seq *s, struct shm_path *p, unsigned gone,
     uint64_t elements = 0;
     xassert(n <= SHM_SEQ_NEW_MAX && gone <= GONE_MAX && (gone > 0) == (s->sh->root != 0));
     for (unsigned i = 0; i < gone; i++) {
-        old[i] = leaf_behind(s, p, i);
+        old[i] = leaf_after(s, p, i);
         const uint64_t count = levels ? shm_seq_counts(p->node[levels - 1])[p->at[levels - 1] + i]
                                       : s->sh->count;
         xassert(old[i]->count == count || (old[i]->count == 0 && n == 0)); /* or it was emptied */
@@ -783,15 +792,17 @@ shm_seq_splice(const struct shm_seq *s, struct shm_path *p, unsigned gone,
         elements += new[i].leaf->count;
     }
     if (!own_nodes(s, p, levels) ||
-        !replace(s, p, levels, (struct change){gone, n, parts}, elements, (uint64_t)n - gone))
+        !replace_children(
+            s, p, levels, (struct change){gone, n, parts}, elements, (uint64_t)n - gone))
         return false;
     for (unsigned i = 0; i < gone; i++)
-        if (!is_among(old[i], new, n) && !let_go(s, old[i], old[i]->birth))
+        if (!is_among(old[i], new, n) && !release_block(s, old[i], old[i]->birth))
             return false;
     return true;
 }
 
-/* Hangs the leaf in behind the path's, which is the last, and whose node has room. No child moves. */
+/* Links the leaf in after the path's, which is the last, and whose node has room. No child
+ * moves. */
 static bool
 append_in_node(const struct shm_seq *s, struct shm_path *p, const struct shm_leaf_sh *leaf,
     const uint64_t *key)
@@ -817,7 +828,7 @@ shm_seq_append(const struct shm_seq *s, struct shm_leaf_sh *leaf, const uint64_t
     struct shm_path p;
     if (s->sh->root == 0)
         return shm_seq_splice(s, &p, 0, &(struct shm_seq_new){leaf, key}, 1);
-    go_down(s, &p, 0, true);
+    descend_to_edge(s, &p, 0, true);
     if (levels > 0 && p.node[levels - 1]->n < p.node[levels - 1]->room)
         return append_in_node(s, &p, leaf, key);
     const uint64_t *last_key = key_of(&p, levels);
@@ -829,7 +840,7 @@ bool
 shm_seq_release(const struct shm_seq *s)
 {
     shm_off root = shm_seq_root(s->sh);
-    return !root || let_go_whole(s, root, shm_seq_levels(s->sh));
+    return !root || release_subtree(s, root, shm_seq_levels(s->sh));
 }
 
 bool
@@ -888,15 +899,15 @@ shm_seq_copy(
 
 /* ---- ranges -------------------------------------------------------------------------------------------- */
 
-/* Elements of what hangs at level l of the path. */
+/* The number of elements under level l of the path. */
 static uint64_t
 count_at(const struct shm_seq *s, const struct shm_path *p, unsigned l)
 {
     return l ? shm_seq_counts(p->node[l - 1])[p->at[l - 1]] : s->sh->count;
 }
 
-/* Lets neighbours at level l go, from the path's on, as many as have at most n elements together; returns how many
- * elements those had, 0: tx->want. */
+/* Releases neighbours at level l, from the path's on, as long as they have at most n elements
+ * together. Returns the number of their elements; 0: tx->want. */
 static uint64_t
 cut_children(const struct shm_seq *s, struct shm_path *p, unsigned l, uint64_t n)
 {
@@ -911,10 +922,10 @@ cut_children(const struct shm_seq *s, struct shm_path *p, unsigned l, uint64_t n
         shm_off off = shm_seq_children(above)[i];
         elements += shm_seq_counts(above)[i];
         leaves += l < levels ? node_at(s->region, off)->leaves : 1;
-        if (!let_go_whole(s, off, levels - l))
+        if (!release_subtree(s, off, levels - l))
             return 0;
     }
-    return replace(s, p, l, c, -elements, -leaves) ? elements : 0;
+    return replace_children(s, p, l, c, -elements, -leaves) ? elements : 0;
 }
 
 bool

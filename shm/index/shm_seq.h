@@ -1,35 +1,42 @@
-/* shm_seq.h - a sequence: what stands in an order (lists, the order of sorted sets, streams), found by index or by key.
+/* shm_seq.h - a sequence: a counted tree of ordered elements, which are found by index or by key.
+ * Lists, sorted sets and streams use it.
  *
  *   struct shm_seq_sh ── node ─┬─ node ─┬─ leaf        nodes: up to 2 KiB, each child with its count of elements,
  *     root, count              │        ├─ leaf        and with a key of 1 to 3 words where there is an order by key
- *                              ...      ...            leaves: blocks of the owner's, whose head alone is known here
+ *                              ...      ...            leaves: the owner's, known only by their heads
  *
- * An index is found by adding counts, a key by halving. The tree holds leaves and never looks behind their heads:
- * what an element is, where it begins, when a leaf is full, is their owner's affair (type_list.c, type_stream.c;
- * shm_records.h for elements of one size). So a change goes
+ * The tree finds an index by adding counts, and a key by binary search. It reads only the heads of
+ * leaves. Their owner defines what an element is, where it begins, and when a leaf is full
+ * (type_list.c, type_stream.c; shm_records.h for elements of one size). So a change has these
+ * steps:
  *
  *     unsigned at = shm_seq_at(&s, index, &p);          where it is
  *     shm_seq_own(&s, &p)                               from here on p.leaf may be changed
  *     note, change p.leaf's bytes and its count         by the rules of shm_tx.h
  *     shm_seq_recount(&s, &p)                           the counts above follow
  *
- * and where a leaf is full, empty or short, shm_seq_splice puts others in its place.
+ * If a leaf is full, empty or short, the owner replaces it with shm_seq_splice.
  *
- * The key of a child is not above its first element's and not below the last one's in front of it. A node's first child
- * has the node's own key, whatever stands there. So nothing but new
- * leaves ever touches a key. Several leaves may have elements of the same key; their first elements tell then.
+ * A child's key is not above that of its first element, and not below that of the element before
+ * it. A node's first child has the node's own key, whatever is stored for it. So only new leaves
+ * ever change a key. Several leaves may have elements with the same key; then their first elements
+ * decide.
  *
- * Places. A path is good until the next splice, cut or free; what is to be found again is an index or a key, never a path.
+ * Paths. A path is valid until the next splice, cut or free. To find an element again, keep its
+ * index or key, never its path.
  *
- * Bytes that are given up. What an element leaves behind in a block (a shorter leaf, a popped element) may be written
- * again before the commit, so it is noted when it is given up, and bytes outside the used ones need no note later.
+ * Released bytes. The bytes that a removed element leaves in a block may be written again before
+ * the commit. So the owner notes them when it releases them, and bytes outside the used ones need
+ * no note later.
  *
- * Snapshots. The value's keep has a copy of the root words (shm_keep.h): the old tree is frozen and nothing of it
- * changes. Whoever changes the living one copies the nodes and the leaf on the way there if they are older than the cut,
- * and leaves the old ones to the keep. A frozen sequence is read like any other. Sets are not frozen (shm_delta.h).
+ * Snapshots. The value's keep has a copy of the root words (shm_keep.h): the old tree is frozen and
+ * nothing of it changes. A writer of the live tree copies the nodes and the leaf on its path if
+ * they are older than the snapshot point, and leaves the old ones to the keep. A frozen sequence is
+ * read like any other. Sets are not frozen (shm_delta.h).
  *
- * Process: all that touch values. Locks: the shard's; changes in a transaction. Crash: class T. Fails: false with
- * tx->want; the transaction is to be aborted then, a sequence is not left as it was.
+ * Process: all that touch values. Locks: the shard's; changes in a transaction. Crash: class T.
+ * Fails: false with tx->want; the caller must then abort the transaction, because the sequence may
+ * be half changed.
  */
 #ifndef KVSTASH_SHM_SEQ_H
 #define KVSTASH_SHM_SEQ_H
@@ -47,8 +54,8 @@
 struct shm_leaf_sh {
     uint32_t birth; /* snapshot epoch in which the block was made */
     uint16_t count; /* elements, at least one */
-    uint8_t kind;   /* the owner's: tells shm_leaf_ops what is behind this head */
-    /* 1: some element may refer to blocks of its own, so whoever frees the leaf has to look */
+    uint8_t kind;   /* set by the owner: selects the shm_leaf_ops for this leaf */
+    /* 1: an element may refer to blocks of its own, which must be freed with the leaf */
     uint8_t refers;
 };
 
@@ -88,7 +95,7 @@ struct shm_seq {
     unsigned words;           /* of a key; 0: elements have none */
 };
 
-/* Where a leaf hangs: node[0] is the root. */
+/* The path to a leaf: node[0] is the root. */
 struct shm_path {
     struct shm_leaf_sh *leaf;
     struct shm_seq_node_sh *node[SHM_SEQ_LEVELS];
@@ -121,64 +128,69 @@ uint64_t shm_seq_leaves(const struct shm_region *r, const struct shm_seq_sh *sh)
 uint64_t shm_seq_memory(const struct shm_region *r, shm_off top, unsigned levels, uint64_t samples);
 /* The leaf that has the element of this index (index < count); returns which of the leaf's elements it is. */
 unsigned shm_seq_at(const struct shm_seq *s, uint64_t index, struct shm_path *p);
-/* How a leaf's first element stands to what is sought, which has the same key; > 0: behind it. */
+/* Compares a leaf's first element with the sought one, which has the same key; > 0: it comes
+ * after. */
 typedef int shm_seq_tie_fn(
     const struct shm_seq *s, const struct shm_leaf_sh *leaf, const void *sought);
-shm_seq_tie_fn
-    shm_seq_behind_all; /* for who asks for the last leaf whose key is not above this one */
-/* The leaf into which an element with this key (s->words words) belongs, or is in; among elements of the same key `tie`
- * tells. Without it: the leaf in which those in front of the key end, so that the first one that has it is in this leaf or
- * the next one's first. False: the sequence is empty. */
+shm_seq_tie_fn shm_seq_behind_all; /* selects the last leaf whose key is not above the sought one */
+/* Finds the leaf that has, or would have, an element with this key (s->words words). `tie` decides
+ * among elements with the same key. Without it, this finds the leaf in which the smaller keys end,
+ * so the first element with the key is in that leaf, or is the next one's first. False: the
+ * sequence is empty. */
 bool shm_seq_find(const struct shm_seq *s, const uint64_t *key, shm_seq_tie_fn *tie,
     const void *sought, struct shm_path *p);
 /* Faster, for keys of one word that no two leaves share: the last leaf whose key is not above this one. False: the
  * sequence is empty, and the path's leaf is NULL. */
 bool shm_seq_find_word(const struct shm_seq *s, uint64_t key, struct shm_path *p);
-/* The leaf behind, the leaf in front. False: there is none, and the path is as it was. */
+/* Moves to the next or the previous leaf. False: there is none, and the path is unchanged. */
 bool shm_seq_next(const struct shm_seq *s, struct shm_path *p);
 bool shm_seq_prev(const struct shm_seq *s, struct shm_path *p);
-/* How many elements stand in front of the path's leaf. */
+/* How many elements come before the path's leaf. */
 uint64_t shm_seq_before(const struct shm_seq *s, const struct shm_path *p);
 
 /* ---- changing ---------------------------------------------------------------------------------------------------- */
 
-/* A leaf of at least so many bytes that hangs nowhere yet: its head is filled in (count 0), the rest undefined. Its
- * content needs no notes until it is hung in. NULL: tx->want. */
+/* Allocates a leaf of at least so many bytes, which is not in the tree yet. Its head is filled in
+ * (count 0), and the rest is undefined. Its content needs no notes until it is linked in. NULL:
+ * tx->want. */
 struct shm_leaf_sh *shm_seq_leaf_new(const struct shm_seq *s, size_t bytes, unsigned kind);
-/* Makes the path's leaf one that may be changed, with notes: a copy hangs in its place if a snapshot needs the old one. */
+/* Makes the path's leaf changeable, with notes: a copy replaces it if a snapshot needs the old
+ * one. */
 bool shm_seq_own(const struct shm_seq *s, struct shm_path *p);
-/* The path's leaf is owned and has another count now (at least 1): so have those who count it. */
+/* Updates the counts above the path's leaf, which is owned and has a new count of at least 1. */
 bool shm_seq_recount(const struct shm_seq *s, const struct shm_path *p);
 
-/* A leaf to be hung in, and where its first element's key lies (NULL without keys). */
+/* A leaf to be linked in, and where its first element's key lies (NULL without keys). */
 struct shm_seq_new {
     struct shm_leaf_sh *leaf;
     const uint64_t *key;
 };
 #define SHM_SEQ_NEW_MAX 3u
-/* Puts n leaves (0 .. SHM_SEQ_NEW_MAX) in the place of `gone` ones (1 or 2), the path's and the one behind it under the
- * same node. A leaf may be among both and stays then; others are let go, their blocks alone: what their elements refer to
- * is the caller's to hand on or release. In an empty sequence gone is 0 and the path undefined. */
+/* Replaces `gone` leaves (1 or 2) by n leaves (0 .. SHM_SEQ_NEW_MAX). The old ones are the path's
+ * and the next one under the same node. A leaf that is both old and new stays. Of the others only
+ * the blocks are released: the caller must move or release what their elements refer to. In an
+ * empty sequence gone is 0, and the path is undefined. */
 bool shm_seq_splice(const struct shm_seq *s, struct shm_path *p, unsigned gone,
     const struct shm_seq_new *new, unsigned n);
-/* Hangs a new leaf in behind the last one. `key`: as in struct shm_seq_new. */
+/* Links a new leaf in after the last one. `key`: as in struct shm_seq_new. */
 bool shm_seq_append(const struct shm_seq *s, struct shm_leaf_sh *leaf, const uint64_t *key);
-/* For who wants to join short leaves: moves the path to the left one of two neighbours under the same node, of which its
- * leaf is one, and returns the right one. NULL: it has no neighbour there. */
+/* For joining short leaves: moves the path to the left one of two neighbours under the same node,
+ * of which its leaf is one, and returns the right one. NULL: it has no neighbour there. */
 struct shm_leaf_sh *shm_seq_pair(const struct shm_seq *s, struct shm_path *p);
-/* Lets all leaves go whose elements lie within n from the index on, whole subtrees at a time, with all that they refer to.
- * *left: how many of the n remain, in at most two leaves; they begin at the same index. */
+/* Releases all leaves whose elements lie within n from the index on, whole subtrees at a time, with
+ * all that they refer to. *left: how many of the n remain, in at most two leaves; they begin at the
+ * same index. */
 bool shm_seq_cut(const struct shm_seq *s, uint64_t index, uint64_t n, uint64_t *left);
 /* Gives an empty sequence a copy of another one, node by node; fn is called with each copied leaf, whose elements still refer to
  * what the original's do. */
 typedef void shm_seq_copied_fn(void *arg, struct shm_leaf_sh *leaf);
 bool shm_seq_copy(
     const struct shm_seq *s, const struct shm_seq_sh *from, shm_seq_copied_fn *fn, void *arg);
-/* Lets all go. The root words are zeros then. */
+/* Releases the whole sequence. The root words are zeros then. */
 bool shm_seq_free(const struct shm_seq *s);
 /* The same for root words that are freed too. They stay as they are, so the sequence can be read until the commit. */
 bool shm_seq_release(const struct shm_seq *s);
-/* Lets a blob go that an element referred to, born in this snapshot epoch. */
+/* Releases a blob that an element referred to, born in this snapshot epoch. */
 bool shm_seq_release_blob(const struct shm_seq *s, uint32_t birth, const struct shm_blob_sh *b);
 
 /* ---- what leaves refer to --------------------------------------------------------------------------------------- */
@@ -186,7 +198,8 @@ bool shm_seq_release_blob(const struct shm_seq *s, uint32_t birth, const struct 
 /* `descriptor` is a struct shm_blob_sh in a leaf, of any alignment. */
 typedef void shm_leaf_blob_fn(void *arg, void *descriptor);
 struct shm_leaf_ops {
-    /* Frees what the elements refer to, not the block; only leaves that say `refers` are asked about. False: tx->want. */
+    /* Frees what the elements refer to, not the block; it is called only for leaves with `refers`.
+     * False: tx->want. */
     bool (*free)(struct shm_tx *tx, unsigned shard, const struct shm_leaf_sh *leaf);
     /* For the region's check: judges a leaf, whose block has `room` bytes, and reports what it refers to (shm_check.h).
      * fn is NULL if the leaf does not say `refers`, and only its head is to be judged. */
@@ -197,7 +210,8 @@ struct shm_leaf_ops {
 };
 /* For the region's check: is the node's room one that nodes with keys of so many words have? */
 bool shm_seq_node_has_shape(const struct shm_seq_node_sh *n);
-/* Told once before any process forks; by kind: 0 .. SHM_LEAF_KINDS - 1. NULL: its leaves refer to nothing. */
+/* Call it once for each kind (0 .. SHM_LEAF_KINDS - 1), before any process forks. NULL: its leaves
+ * refer to nothing. */
 #define SHM_LEAF_KINDS 9u
 void shm_seq_set_leaf_ops(unsigned kind, const struct shm_leaf_ops *ops);
 /* Calls fn for each blob of the leaf that may be moved. */
@@ -205,7 +219,7 @@ void shm_seq_leaf_blobs(struct shm_leaf_sh *leaf, shm_leaf_blob_fn *fn, void *ar
 /* Frees a leaf with all that it refers to. */
 bool shm_seq_leaf_free(struct shm_tx *tx, unsigned shard, struct shm_leaf_sh *leaf);
 
-/* What is wrong with a leaf, NULL: nothing. */
+/* Returns what is wrong with a leaf, or NULL. */
 const char *shm_seq_leaf_check(
     const struct shm_region *r, const struct shm_leaf_sh *leaf, shm_ref_fn *fn, void *arg);
 

@@ -1,8 +1,8 @@
-/* shm_timed.h - how many keys of each database have members that expire, in one shard.
+/* shm_timed.h - counts the keys of each database whose members expire, in one shard.
  *
- * INFO tells the sum, the sweep passes over databases without any, and a snapshot needs a newer
- * version of its format if there are any. The counts stand in a table of their own, which a shard gets
- * with its first such key and keeps: so most shards have none, and regions of older versions need no
+ * INFO reports the sum, the sweep skips databases without any, and a snapshot needs a newer version
+ * of its format if there are any. The counts lie in a table of their own, which a shard gets with
+ * its first such key and keeps: so most shards have none, and regions of older versions need no
  * room for it.
  *
  * Process: all that change keys. Locks: the shard's for changes; a reader without it gets a count that
@@ -35,7 +35,8 @@ shm_timed_sets(const struct shm_region *r, unsigned shard, unsigned db)
 {
     return shm_timed_word(r, shard, db) >> SHM_TIMED_SETS_SHIFT;
 }
-/* What a key adds to the word if one of its members expires at this time (shm_entry_due). */
+/* The amount that a key adds to the word if one of its members expires at this time
+ * (shm_entry_due). */
 static inline uint64_t
 shm_timed_share(const struct shm_entry_sh *e, int64_t due_ms)
 {

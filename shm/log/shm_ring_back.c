@@ -18,16 +18,16 @@ _Static_assert(WINDOW_UNITS >= 4 * SHM_RECORD_UNITS_MAX, "a window's pages pay f
 
 /* How many of n units from a position on lie before the ring's end. */
 static uint64_t
-straight(uint64_t from, uint64_t n)
+units_before_wrap(uint64_t from, uint64_t n)
 {
     uint64_t room = SHM_RING_UNITS - from % SHM_RING_UNITS;
     return n < room ? n : room;
 }
 
 static bool
-back(const struct shm_region *r, const struct shm_ring_sh *ring, uint64_t from, uint64_t n)
+back_units(const struct shm_region *r, const struct shm_ring_sh *ring, uint64_t from, uint64_t n)
 {
-    uint64_t first = straight(from, n);
+    uint64_t first = units_before_wrap(from, n);
     return shm_back(r, ring->unit[from % SHM_RING_UNITS], first * SHM_RING_UNIT) &&
         (first == n || shm_back(r, ring->unit[0], (n - first) * SHM_RING_UNIT));
 }
@@ -35,13 +35,13 @@ back(const struct shm_region *r, const struct shm_ring_sh *ring, uint64_t from, 
 /* Frees all pages but those of unreleased records and of so many units ahead of the head. Returns
  * the position from which the ring still has memory. */
 static uint64_t
-free_behind(const struct shm_region *r, const struct shm_ring_sh *ring, uint64_t ahead)
+free_released_pages(const struct shm_region *r, const struct shm_ring_sh *ring, uint64_t ahead)
 {
     /* acquire: the reader is done with what lies before the tail; pairs with move_tail */
     uint64_t tail = atomic_load_explicit(&ring->tail, memory_order_acquire);
     uint64_t end = atomic_load_explicit(&ring->head, memory_order_relaxed) + ahead;
     if (end - tail < SHM_RING_UNITS) {
-        uint64_t n = SHM_RING_UNITS - (end - tail), first = straight(end, n);
+        uint64_t n = SHM_RING_UNITS - (end - tail), first = units_before_wrap(end, n);
         shm_back_later(r, ring->unit[end % SHM_RING_UNITS], first * SHM_RING_UNIT);
         shm_back_later(r, ring->unit[0], (n - first) * SHM_RING_UNIT);
     }
@@ -49,10 +49,10 @@ free_behind(const struct shm_region *r, const struct shm_ring_sh *ring, uint64_t
 }
 
 static void
-keep_only(struct shm_tx *tx, const struct shm_ring_sh *ring, uint64_t ahead)
+shrink_window(struct shm_tx *tx, const struct shm_ring_sh *ring, uint64_t ahead)
 {
     uint64_t end = atomic_load_explicit(&ring->head, memory_order_relaxed) + ahead;
-    tx->ring.start = free_behind(tx->region, ring, ahead);
+    tx->ring.start = free_released_pages(tx->region, ring, ahead);
     tx->ring.end = tx->ring.end < end ? tx->ring.end : end;
 }
 
@@ -140,7 +140,7 @@ shm_ring_back_all(const struct shm_region *r, unsigned slots)
     for (unsigned i = atomic_load(&r->header->ring_slots); i < slots; i++) {
         const struct shm_ring_sh *ring = &r->rings[i];
         if (!shm_back(r, ring, offsetof(struct shm_ring_sh, unit)) ||
-            !back(r, ring, atomic_load(&ring->head), WINDOW_UNITS))
+            !back_units(r, ring, atomic_load(&ring->head), WINDOW_UNITS))
             return false;
     }
     return true;
@@ -152,7 +152,7 @@ shm_ring_back_trim_alone(const struct shm_region *r)
     const unsigned slots = atomic_load(&r->header->ring_slots);
     shm_ring_back_watch(r, slots);
     for (unsigned i = 0; i < slots && shm_ring_back_is_sparse(r); i++)
-        free_behind(r, &r->rings[i], WINDOW_UNITS);
+        free_released_pages(r, &r->rings[i], WINDOW_UNITS);
 }
 
 bool
@@ -165,14 +165,14 @@ shm_ring_back_ahead(struct shm_tx *tx)
     if (is_short_of_memory(tx->region)) {
         const uint64_t filled = shm_ring_filled(ring);
         if (head - tx->ring.start >= filled + SLOW_UNITS)
-            keep_only(tx, ring, ahead);
+            shrink_window(tx, ring, ahead);
         if (filled >= SHORT_UNITS)
             return false;
     }
-    if (!back(tx->region, ring, head, ahead)) {
+    if (!back_units(tx->region, ring, head, ahead)) {
         ahead = SHM_RECORD_UNITS_MAX;
-        keep_only(tx, ring, ahead);
-        if (!back(tx->region, ring, head, ahead))
+        shrink_window(tx, ring, ahead);
+        if (!back_units(tx->region, ring, head, ahead))
             return false;
     }
     tx->ring.end = head + ahead - tx->ring.start >= SHM_RING_UNITS ? UINT64_MAX : head + ahead;
@@ -188,7 +188,7 @@ shm_ring_back_rest(struct shm_tx *tx, int64_t now_ns)
         return;
     const struct shm_ring_sh *ring = &r->rings[tx->slot];
     if (tx->ring.end == UINT64_MAX && is_short_of_memory(r))
-        keep_only(tx, ring, WINDOW_UNITS);
+        shrink_window(tx, ring, WINDOW_UNITS);
     if (now_ns - tx->ring.looked_ns < REST_NS)
         return;
     uint64_t head = atomic_load_explicit(&ring->head, memory_order_relaxed);
@@ -196,5 +196,5 @@ shm_ring_back_rest(struct shm_tx *tx, int64_t now_ns)
     tx->ring.looked_ns = now_ns;
     tx->ring.looked_head = head;
     if (is_slow && shm_ring_back_is_sparse(r))
-        keep_only(tx, ring, WINDOW_UNITS);
+        shrink_window(tx, ring, WINDOW_UNITS);
 }

@@ -2,10 +2,10 @@
  *
  * A span is claimed, filled in part, made USED, and named by the table, in this order; it is taken
  * out of the table before it is freed. So whatever a dead writer leaves is either swept with its
- * slot's claims, or a USED span of the stream's that no entry names, which the next writer finds.
+ * slot's claims, or a USED span of the stream that no entry names, which the next writer finds.
  *
- * The spans of a bucket form a list through their metas, newest first. So a reader passes only spans
- * that outlive the one that it looks for, and its last look at `first` covers them too.
+ * The spans of a bucket form a list through their metas, newest first. So a reader passes only
+ * spans that outlive the one that it looks for, and its final check of `first` covers them too.
  */
 #include "shm/log/shm_stream.h"
 
@@ -23,7 +23,7 @@
 struct shm_stream_place
 shm_stream_place(const struct shm_stream_sh *sh)
 {
-    for (;;) { /* the place that counts is written again only behind the next one */
+    for (;;) { /* a place is rewritten only after the next one counts */
         uint64_t now = atomic_load_explicit(&sh->now, memory_order_acquire);
         struct shm_stream_place p = {.end = atomic_load(&sh->place[now % 2].end),
             .mark = atomic_load(&sh->place[now % 2].mark)};
@@ -33,7 +33,7 @@ shm_stream_place(const struct shm_stream_sh *sh)
 }
 
 static void
-show(struct shm_stream_sh *sh, uint64_t end, uint64_t mark)
+publish_end(struct shm_stream_sh *sh, uint64_t end, uint64_t mark)
 {
     uint64_t next = atomic_load(&sh->now) + 1;
     atomic_store(&sh->place[next % 2].end, end);
@@ -60,47 +60,47 @@ older_than(const struct shm_region *r, uint64_t span)
     return (_Atomic uint64_t *)&r->span_metas[span].unused[1];
 }
 
-struct found {
+struct table_entry {
     _Atomic uint64_t *link; /* the word that names the span, or would */
     uint64_t named;         /* 1 + the span; 0: there is none */
 };
 
 /* Numbers must fall on the way, which ends the walk of a reader whose spans were used again. */
-static struct found
-find(const struct shm_region *r, const struct shm_stream_sh *sh, uint64_t at)
+static struct table_entry
+find_span(const struct shm_region *r, const struct shm_stream_sh *sh, uint64_t at)
 {
     const uint64_t wanted = at / SHM_SPAN_BYTES;
     _Atomic uint64_t *link = (_Atomic uint64_t *)(uintptr_t)&sh->span[wanted % SHM_STREAM_SPANS];
     for (uint64_t named, newer = UINT64_MAX; (named = atomic_load(link)) != 0;) {
         const uint64_t number = atomic_load(number_of(r, named - 1));
         if (number == wanted)
-            return (struct found){link, named};
+            return (struct table_entry){link, named};
         if (number < wanted || number >= newer)
             break;
         newer = number;
         link = older_than(r, named - 1);
     }
-    return (struct found){link, 0};
+    return (struct table_entry){link, 0};
 }
 
 /* Adds a span that has its number. False: another one has that place. */
 static bool
-insert(struct shm_stream *s, uint64_t span)
+insert_span(struct shm_stream *s, uint64_t span)
 {
     const uint64_t at = atomic_load(number_of(s->region, span)) * SHM_SPAN_BYTES;
-    const struct found f = find(s->region, s->sh, at);
+    const struct table_entry f = find_span(s->region, s->sh, at);
     if (f.named != 0)
         return f.named == span + 1;
     atomic_store(older_than(s->region, span), atomic_load(f.link));
     SHM_POINT();
-    atomic_store(f.link, span + 1); /* pairs with the loads of find */
+    atomic_store(f.link, span + 1); /* pairs with the loads of find_span */
     SHM_POINT();
     return true;
 }
 
 /* Takes the span that the link names out of the table, and returns it. */
 static uint64_t
-take_out(struct shm_stream *s, _Atomic uint64_t *link)
+unlink_span(struct shm_stream *s, _Atomic uint64_t *link)
 {
     const uint64_t span = atomic_load(link) - 1;
     atomic_store(link, atomic_load(older_than(s->region, span)));
@@ -112,7 +112,7 @@ take_out(struct shm_stream *s, _Atomic uint64_t *link)
 
 /* Is the span in use, and the stream's? */
 static bool
-is_ours(const struct shm_region *r, uint64_t span)
+is_stream_span(const struct shm_region *r, uint64_t span)
 {
     uint64_t word = atomic_load(&r->span_words[span]);
     return shm_span_word_state(word) == SHM_SPAN_USED &&
@@ -123,25 +123,26 @@ static void
 free_span(struct shm_region *r, uint64_t span)
 {
     uint64_t word = atomic_load(&r->span_words[span]);
-    if (is_ours(r, span))
+    if (is_stream_span(r, span))
         shm_span_swap(
             r, span, word, shm_span_word(shm_span_word_generation(word) + 1, 0, 0, SHM_SPAN_FREE));
 }
 
-/* Frees the span of a place, if there is one. Readers who copy from it look at `first` behind that. */
+/* Frees the span of a position, if there is one. A reader that copies from it checks `first`
+ * afterwards. */
 static void
-drop(struct shm_stream *s, uint64_t at)
+drop_span(struct shm_stream *s, uint64_t at)
 {
-    const struct found f = find(s->region, s->sh, at);
+    const struct table_entry f = find_span(s->region, s->sh, at);
     if (f.named != 0)
-        free_span(s->region, take_out(s, f.link));
+        free_span(s->region, unlink_span(s, f.link));
     SHM_POINT();
 }
 
 /* Waits for memory that the housekeeper is committing, which can take seconds on a busy machine.
  * Giving up the oldest bytes instead would cost a replica that lags a full sync. */
 static uint64_t
-claim_soon(struct shm_stream *s, uint64_t *word)
+claim_or_wait(struct shm_stream *s, uint64_t *word)
 {
     static bool is_late; /* a process writes at most one stream */
     const unsigned most = is_late ? POOL_TRIES_LATE : POOL_TRIES;
@@ -157,11 +158,11 @@ claim_soon(struct shm_stream *s, uint64_t *word)
     }
 }
 
-/* A span that the pool can spare. False: there is none. */
+/* Adds a span that the pool can spare. False: there is none. */
 static bool
-claim(struct shm_stream *s, uint64_t at)
+add_new_span(struct shm_stream *s, uint64_t at)
 {
-    uint64_t word, span = shm_span_is_scarce(s->region) ? UINT64_MAX : claim_soon(s, &word);
+    uint64_t word, span = shm_span_is_scarce(s->region) ? UINT64_MAX : claim_or_wait(s, &word);
     if (span == UINT64_MAX)
         return false;
     atomic_store(number_of(s->region, span), at / SHM_SPAN_BYTES);
@@ -169,12 +170,12 @@ claim(struct shm_stream *s, uint64_t at)
         shm_span_word(
             shm_span_word_generation(word) + 1, SHM_STREAM_OWNER, SHM_CLASS_WHOLE, SHM_SPAN_USED));
     SHM_POINT();
-    return insert(s, span);
+    return insert_span(s, span);
 }
 
-/* The span of the oldest bytes, for the newest. False: those are in the same one. */
+/* Reuses the span of the oldest bytes for the newest. False: both are in the same span. */
 static bool
-reuse(struct shm_stream *s, uint64_t at)
+reuse_oldest_span(struct shm_stream *s, uint64_t at)
 {
     uint64_t first = atomic_load(&s->sh->first);
     uint64_t next = (first / SHM_SPAN_BYTES + 1) * SHM_SPAN_BYTES;
@@ -182,23 +183,23 @@ reuse(struct shm_stream *s, uint64_t at)
         return false;
     atomic_store(&s->sh->first, next);
     SHM_POINT();
-    const struct found f = find(s->region, s->sh, first);
+    const struct table_entry f = find_span(s->region, s->sh, first);
     if (f.named == 0)
         return false;
-    const uint64_t span = take_out(s, f.link);
+    const uint64_t span = unlink_span(s, f.link);
     atomic_store(number_of(s->region, span), at / SHM_SPAN_BYTES);
-    return insert(s, span);
+    return insert_span(s, span);
 }
 
-/* The span of the oldest bytes goes. */
+/* Frees the span of the oldest bytes. */
 static void
 drop_oldest(struct shm_stream *s)
 {
     uint64_t first = atomic_load(&s->sh->first);
-    atomic_store(&s->sh->first, /* before the span can be another's; pairs with shm_stream_read */
+    atomic_store(&s->sh->first, /* before the span is reused; pairs with shm_stream_read */
         (first / SHM_SPAN_BYTES + 1) * SHM_SPAN_BYTES);
     SHM_POINT();
-    drop(s, first);
+    drop_span(s, first);
 }
 
 /* ---- writing --------------------------------------------------------------------------------- */
@@ -213,22 +214,22 @@ is_kept(const struct shm_stream *s, uint64_t span, uint64_t first, uint64_t end)
 
 /* Leaves only kept spans in a bucket. */
 static void
-prune(struct shm_stream *s, _Atomic uint64_t *link, uint64_t first, uint64_t end)
+prune_bucket(struct shm_stream *s, _Atomic uint64_t *link, uint64_t first, uint64_t end)
 {
     for (uint64_t named; (named = atomic_load(link)) != 0;) {
-        if (!is_ours(s->region, named - 1))
+        if (!is_stream_span(s->region, named - 1))
             atomic_store(link, 0);
         else if (is_kept(s, named - 1, first, end))
             link = older_than(s->region, named - 1);
         else
-            take_out(s, link);
+            unlink_span(s, link);
     }
 }
 
 void
 shm_stream_begin(struct shm_stream_sh *sh, uint64_t at, uint64_t mark)
 {
-    show(sh, at, mark);
+    publish_end(sh, at, mark);
     atomic_store(&sh->first, at);
 }
 
@@ -238,13 +239,13 @@ shm_stream_take(struct shm_stream *s, struct shm_region *r, struct shm_stream_sh
     uint64_t committed = atomic_load(&r->header->committed_extents) * SHM_SPANS_PER_EXTENT;
     uint64_t first = atomic_load(&sh->first), end = shm_stream_place(sh).end;
     *s = (struct shm_stream){.region = r, .sh = sh, .slot = slot, .at = end};
-    if (first > end) /* its writer died while it began anew */
+    if (first > end) /* its writer died during a reset */
         atomic_store(&sh->first, first = end);
     for (uint64_t i = 0; i < SHM_STREAM_SPANS; i++)
-        prune(s, &sh->span[i], first, end);
+        prune_bucket(s, &sh->span[i], first, end);
     /* After an upgrade the table is empty (server/control_lasts.h), and this fills it. */
     for (uint64_t span = 0; span < committed; span++)
-        if (is_ours(r, span) && !(is_kept(s, span, first, end) && insert(s, span)))
+        if (is_stream_span(r, span) && !(is_kept(s, span, first, end) && insert_span(s, span)))
             free_span(r, span);
 }
 
@@ -255,9 +256,9 @@ shm_stream_append(struct shm_stream *s, const char *bytes, size_t n)
     while (n > 0) {
         size_t in = s->at % SHM_SPAN_BYTES, k = SHM_SPAN_BYTES - in;
         k = k < n ? k : n;
-        const uint64_t named = find(s->region, s->sh, s->at).named;
+        const uint64_t named = find_span(s->region, s->sh, s->at).named;
         if (named == 0) {
-            if (claim(s, s->at) || reuse(s, s->at))
+            if (add_new_span(s, s->at) || reuse_oldest_span(s, s->at))
                 continue;
             shm_stream_reset(s, behind, shm_stream_place(s->sh).mark);
             return false;
@@ -274,7 +275,7 @@ void
 shm_stream_show(struct shm_stream *s, uint64_t mark)
 {
     SHM_POINT();
-    show(s->sh, s->at, mark);
+    publish_end(s->sh, s->at, mark);
 }
 
 void
@@ -290,13 +291,13 @@ shm_stream_trim(struct shm_stream *s, uint64_t from)
 void
 shm_stream_reset(struct shm_stream *s, uint64_t at, uint64_t mark)
 {
-    atomic_store(&s->sh->first, UINT64_MAX); /* nobody reads on */
+    atomic_store(&s->sh->first, UINT64_MAX); /* stops all readers */
     SHM_POINT();
     for (uint64_t i = 0; i < SHM_STREAM_SPANS; i++)
         while (atomic_load(&s->sh->span[i]) != 0)
-            free_span(s->region, take_out(s, &s->sh->span[i]));
+            free_span(s->region, unlink_span(s, &s->sh->span[i]));
     s->at = at;
-    show(s->sh, at, mark);
+    publish_end(s->sh, at, mark);
     atomic_store(&s->sh->first, at);
 }
 
@@ -311,7 +312,7 @@ shm_stream_read(
     if (at < atomic_load(&sh->first))
         return SIZE_MAX;
     while (done < n && at + done < end) {
-        uint64_t from = at + done, named = find(r, sh, from).named;
+        uint64_t from = at + done, named = find_span(r, sh, from).named;
         size_t in = from % SHM_SPAN_BYTES, k = SHM_SPAN_BYTES - in;
         k = k < n - done ? k : n - done;
         k = k < end - from ? k : (size_t)(end - from);
@@ -320,7 +321,7 @@ shm_stream_read(
         memcpy(to + done, (const char *)shm_at(r, shm_span_off(r, named - 1)) + in, k);
         done += k;
     }
-    /* the copy, then the look whether it was still there */
+    /* first the copy, then the check that its bytes were still kept */
     atomic_thread_fence(memory_order_acquire);
     return at < atomic_load(&sh->first) ? SIZE_MAX : done;
 }

@@ -1,23 +1,23 @@
-/* shm_stream.h - the bytes of the replication stream, in spans of the region.
+/* shm_stream.h - stores the bytes of the replication stream in spans of the region.
  *
- * One process writes at the end; any process reads what is kept, without a lock. Byte n of the
+ * One process writes at the end; any process reads the kept bytes, without a lock. Byte n of the
  * stream lies in the span with the number n / SHM_SPAN_BYTES, which a hash table finds. Only the
  * region limits the length. Because the bytes lie there, the death of any process, or of all, costs
- * no follower a full copy.
+ * no replica a full sync.
  *
- * The spans are nobody's but the stream's (SHM_STREAM_OWNER): writers of data never wait for them,
- * and where memory is short the oldest bytes go.
+ * The spans belong to the stream alone (SHM_STREAM_OWNER): writers of data never wait for them, and
+ * if memory is short the stream drops its oldest bytes.
  *
- *     shm_stream_take      the writer, once it is the writer: what a dead one was about is settled
+ *     shm_stream_take      a new writer cleans up after a dead one
  *     shm_stream_append    adds bytes, which nobody sees yet
- *     shm_stream_show      shows them, and in the same store the writer's mark: up to where what it
- *                          reads by itself has become bytes
- *     shm_stream_trim      drops what is older than a place
- *     shm_stream_read      copies what stands at a place
+ *     shm_stream_show      shows them, and in the same store the writer's mark: how far it has
+ *                          turned its own input into bytes
+ *     shm_stream_trim      drops the bytes before a position
+ *     shm_stream_read      copies the bytes at a position
  *
  * Process: one writer; any readers. Locks: none. Crash: bytes count when they are shown; spans that
  * a dead writer had claimed are swept with its slot, and those that no table names by
- * shm_stream_take. Fails: where no span is to be had the stream is empty, and begins anew behind
+ * shm_stream_take. Fails: if no span is available, the stream becomes empty, and begins again after
  * the bytes that it lacks.
  */
 #ifndef KVSTASH_SHM_SHM_STREAM_H
@@ -32,8 +32,8 @@ struct shm_stream_sh {
     _Atomic uint64_t first; /* S: the first byte that is kept; numbers only grow */
     _Atomic uint64_t now;   /* S: which place counts: now % 2 */
     struct {
-        _Atomic uint64_t end, mark; /* behind the last byte; the writer's own */
-    } place[2];                     /* S: written in turns */
+        _Atomic uint64_t end, mark; /* after the last byte; the writer's mark */
+    } place[2];                     /* S: written alternately */
     uint64_t pad[2];
     _Atomic uint64_t span[SHM_STREAM_SPANS]; /* S: 1 + the bucket's newest span; 0: none */
 };
@@ -42,35 +42,35 @@ struct shm_stream {
     struct shm_region *region;
     struct shm_stream_sh *sh;
     unsigned slot;  /* the writer's */
-    uint64_t at;    /* behind the last byte, shown or not */
+    uint64_t at;    /* after the last byte, shown or not */
     uint64_t rover; /* where the next search for a span begins */
 };
 
-/* A new stream's first byte has this number. It has no writer yet, and needs no memory. */
+/* Begins a stream whose first byte has this number. It has no writer yet, and needs no memory. */
 void shm_stream_begin(struct shm_stream_sh *sh, uint64_t at, uint64_t mark);
-/* The process of this slot writes from now on, and nobody else does. The table has memory. */
+/* Makes the process of this slot the only writer. The table must have memory. */
 void shm_stream_take(
     struct shm_stream *s, struct shm_region *r, struct shm_stream_sh *sh, unsigned slot);
-/* False: no span was to be had, not even from the oldest bytes. Then nothing is kept any more, and
- * the stream goes on behind these bytes. */
+/* False: no span was available, not even that of the oldest bytes. Then the stream keeps nothing,
+ * and continues after these bytes. */
 bool shm_stream_append(struct shm_stream *s, const char *bytes, size_t n);
 void shm_stream_show(struct shm_stream *s, uint64_t mark);
-/* Keeps what stands from this place on; whole spans go. */
+/* Frees the whole spans before this position. */
 void shm_stream_trim(struct shm_stream *s, uint64_t from);
-/* Nothing is kept, and the next byte has this number. */
+/* Drops all bytes; the next one has this number. */
 void shm_stream_reset(struct shm_stream *s, uint64_t at, uint64_t mark);
 
-/* What is shown: behind the last byte, and the writer's mark of then. */
+/* The end of the shown bytes, and the writer's mark at that time. */
 struct shm_stream_place {
     uint64_t end, mark;
 };
 struct shm_stream_place shm_stream_place(const struct shm_stream_sh *sh);
 
-/* Copies at most n bytes from a place on; returns how many, 0 at the end. SIZE_MAX: they are not
+/* Copies at most n bytes from a position on; returns how many, 0 at the end. SIZE_MAX: they are not
  * kept any more. */
 size_t shm_stream_read(
     const struct shm_region *r, const struct shm_stream_sh *sh, uint64_t at, char *to, size_t n);
-/* Bytes of memory that it takes. */
+/* The bytes of memory that the stream takes. */
 uint64_t shm_stream_memory(const struct shm_stream_sh *sh);
 
 #endif

@@ -20,14 +20,15 @@ shm_apart_open(struct shm_apart *a, const struct shm_region *r, unsigned slot, u
         .rest_arg = arg,
         .rover = slot * 7,
         .used_delta = calloc(shm_region_common(r) + 1, sizeof *a->tx.used_delta)};
-    a->tx.locked_bits[shard / 64] = 1ull << (shard % 64); /* so far as its lists are concerned */
+    a->tx.locked_bits[shard / 64] = 1ull << (shard % 64); /* it owns the private copy of the head */
     if (a->region.shards && a->tx.used_delta)
         return true;
     shm_apart_close(a);
     return false;
 }
 
-/* What was built and let go of again, in pieces too large to be freed at once. */
+/* Moves to the shard's reclaim list the parts that the builder has released, and that were too
+ * large to free at once. */
 static bool
 join_reclaim(struct shm_apart *a, struct shm_tx *tx)
 {

@@ -1,4 +1,4 @@
-/* shm_apart.h - building a large value without its shard's lock.
+/* shm_apart.h - builds a large value without its shard's lock.
  *
  * Blocks lie in spans. While a process has claimed a span, nobody else uses it. So the process can
  * build a value in claimed spans without the shard's lock, and without notes for an undo, and give
@@ -12,8 +12,8 @@
  * A shard lists its spans with room in its head. Here a private copy of the head has these lists.
  * Each time a span is full, `rest` is called: there the builder can drop locks for a moment.
  *
- * Process: workers. Locks: as told. Crash: the spans of a dead process are
- * swept. Fails: a.tx.want.
+ * Process: workers. Locks: as described above. Crash: the spans of a dead process are swept. Fails:
+ * a.tx.want.
  */
 #ifndef KVSTASH_SHM_APART_H
 #define KVSTASH_SHM_APART_H
@@ -22,7 +22,7 @@
 
 struct shm_apart {
     struct shm_tx tx;
-    struct shm_region region; /* as the process has it, but for `shards` */
+    struct shm_region region; /* the process's, except for `shards` */
     unsigned shard;
 };
 

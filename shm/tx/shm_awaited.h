@@ -1,4 +1,4 @@
-/* shm_awaited.h - does another process sleep until the caller drops a lock?
+/* shm_awaited.h - checks whether another process sleeps on a lock that the caller holds.
  *
  * A process that drops a lock and takes it again at once is faster than one that has to wake for it. So
  * a loop of many short transactions on one shard asks this before each drop, and sleeps a moment if

@@ -1,4 +1,4 @@
-/* shm_bare.h - the shards that a loader's bare transactions may use.
+/* shm_bare.h - records which shards a loader's bare transactions may use.
  *
  * A bare transaction takes no lock and moves no sequence, so no other process can notice its
  * changes. Loaders therefore divide the shards, and none reads a block of another one's shard.

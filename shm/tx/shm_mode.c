@@ -19,7 +19,8 @@ shm_mode_set_role(struct shm_region *r, unsigned slot, enum shm_role role)
         next = (now & ~SHM_MODE_ROLE_MASK) | (uint64_t)role << SHM_MODE_ROLE_SHIFT;
     while (!atomic_compare_exchange_weak(&r->header->mode, &now, next));
     SHM_POINT();
-    /* Who was inside has left. Also if the role was there: a predecessor may have died in here. */
+    /* Taking each lock waits for the transactions of the old role. Do that even if the role was set
+     * already, because a predecessor may have died here. */
     for (unsigned id = 0; id < r->nshards; id++) {
         shm_lock_take(r, slot, id);
         shm_lock_drop(r, id);

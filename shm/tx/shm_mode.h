@@ -1,5 +1,5 @@
-/* shm_mode.h - the server's role, in the mode word of the region: every transaction that commits is
- * of the role in which it began.
+/* shm_mode.h - stores the server's role in the region's mode word. A transaction commits only in
+ * the role in which it began.
  *
  * Process: any reads; the replicator changes it. Locks: each shard's, one after the other, for the
  * change. Crash: a successor does it again.
@@ -14,7 +14,7 @@
 
 enum shm_role { SHM_LEADS = 0, SHM_FOLLOWS = 1 };
 
-/* The role that a mode word names, and that of now. */
+/* The role that a mode word names, and the present role. */
 static inline enum shm_role
 shm_mode_role_of(uint64_t mode)
 {
@@ -26,9 +26,10 @@ shm_mode_role(const struct shm_region *r)
     return shm_mode_role_of(atomic_load_explicit(&r->header->mode, memory_order_acquire));
 }
 
-/* The master, before anybody else is there: the server begins as a follower. */
+/* Starts the server as a replica. The master calls it before there are other processes. */
 void shm_mode_follow_first(const struct shm_region *r);
-/* After it, nothing commits that began in another role. No lock is held; `slot` is the caller's. */
+/* Changes the role. When this returns, no transaction that began in another role can commit. The
+ * caller holds no lock; `slot` is its own. */
 void shm_mode_set_role(struct shm_region *r, unsigned slot, enum shm_role role);
 
 #endif

@@ -1,12 +1,12 @@
-/* shm_tx_undo.c - the undo log: old content noted in front of each change, savepoints, going back to them (see
- * shm_tx.h for the contract, shm_tx_undo.h for what shm_tx.c uses).
+/* shm_tx_undo.c - writes the undo log, which gets the old content before each change, and rolls
+ * back to savepoints (see shm_tx.h for the contract, shm_tx_undo.h for what shm_tx.c uses).
  *
- * The log begins in the journal's own room and goes on in spans that the journal names. Each record is the old bytes,
- * then a header, so that it is read backwards. It counts once journal->undo_bytes covers it: that store comes between
- * the note and the change.
+ * The log begins in the journal's own room and continues in spans that the journal names. Each
+ * record is the old bytes, then a header, so that it is read backwards. It counts once
+ * journal->undo_bytes covers it: that store comes between the note and the change.
  *
- * Process: every process with a journal. Locks: those of what is changed. Crash: shm_recover.c reads the log as far as
- * it counts. Fails: want of spans, or a log that is full, is told in tx->want.
+ * Process: every process with a journal. Locks: those of what is changed. Crash: shm_recover.c
+ * reads the log as far as it counts. Fails: tx->want reports a lack of spans, or a full log.
  */
 #include "shm/tx/shm_tx_undo.h"
 
@@ -105,7 +105,8 @@ may_change(const struct shm_tx *tx, const void *p)
 }
 #endif
 
-/* Nothing of a bare transaction is undone. Looked at here, in front of all that notes: a load changes tens of millions of words. */
+/* A bare transaction is never undone. All noting functions check this first, because a load changes
+ * tens of millions of words. */
 static inline bool
 needs_no_note(const struct shm_tx *tx, const void *p, size_t n)
 {
@@ -118,7 +119,8 @@ needs_no_note(const struct shm_tx *tx, const void *p, size_t n)
     return tx->bare;
 }
 
-/* Is there a word for the name of this span of the undo log? From some on they lie in spans of their own. */
+/* Provides the word that names this span of the undo log. From SHM_UNDO_CHAIN_MAX on, these words
+ * lie in spans of their own. */
 static bool
 undo_has_link(struct shm_tx *tx, unsigned link)
 {
@@ -147,7 +149,7 @@ forget_noted(const struct shm_tx *tx)
         noted.tx = NULL;
 }
 
-/* If not, the caller notes it or fails. */
+/* Has the cache seen this record? If not, the caller notes it or fails. */
 static bool
 was_noted(const struct shm_tx *tx, uint64_t header)
 {
@@ -260,7 +262,7 @@ note_piece(struct shm_tx *tx, char *p, size_t n)
     return true;
 }
 
-/* More than one record holds. */
+/* Notes a range that is too long for one record. */
 static APART bool
 note_pieces(struct shm_tx *tx, char *p, size_t n)
 {
@@ -369,7 +371,7 @@ shm_tx_rollback_to(struct shm_tx *tx, const struct shm_savepoint *sp)
     shm_recover_undo(tx->region, tx->journal, tx->undo_end, sp->undo_end);
     forget_noted(tx);
     tx->undo_end = sp->undo_end;
-    tx->values_end = UINT64_MAX; /* what comes may reach its old end with other things */
+    tx->values_end = UINT64_MAX; /* later records of other kinds may reach the old end */
     tx->undo_room = sp->undo_room;
     SHM_TX_ORDER();
     atomic_store_explicit(&tx->journal->undo_bytes, tx->undo_end, memory_order_relaxed);
@@ -390,8 +392,8 @@ shm_tx_rollback_to(struct shm_tx *tx, const struct shm_savepoint *sp)
     shm_account_rewind(tx);
 }
 
-/* Turns the records behind `from` that refer to fresh spans into fillers, each with one store. A fresh span may go back to the
- * pool before the commit, and an undo must not write into it then. */
+/* Turns the records after `from` that refer to fresh spans into fillers, each with one store. A
+ * fresh span may go back to the pool before the commit, and an undo must not write into it then. */
 static void
 void_fresh_records(struct shm_tx *tx, uint64_t from)
 {
