@@ -1,4 +1,4 @@
-/* access.c - who may read the exporter's pages (see access.h).
+/* access.c - see access.h.
  */
 #include "telemetry/exporter/access.h"
 
@@ -8,7 +8,7 @@
 #include "runtime/acl/acl_users.h"
 #include "runtime/call/command_table.h"
 
-/* Without a password protected-mode lets in who is on this machine. */
+/* Without a password, protected-mode admits only clients on this machine. */
 static bool
 is_protected(struct engine *e, const struct reader *r)
 {
@@ -32,7 +32,8 @@ may_run(const struct acl_user *u, const char *const command[2])
 
 /* proven: by a certificate, which stands for the password. */
 static enum access
-of_user(const struct acl_user *u, bool proven, const char *password, const char *const command[2])
+access_of_user(
+    const struct acl_user *u, bool proven, const char *password, const char *const command[2])
 {
     bool known = u && (u->flags & ACL_USER_ON) &&
         (proven || (u->flags & ACL_USER_NOPASS) ||
@@ -49,7 +50,7 @@ access_of(struct engine *e, const struct reader *r, const char *const command[2]
         return ACCESS_PROTECTED;
     const char *who = r->name && r->name[0] ? r->name : ACL_DEFAULT;
     struct acl_user *u = acl_users_take(e, who, strlen(who));
-    enum access access = of_user(u, r->proven && !r->name, r->password, command);
+    enum access access = access_of_user(u, r->proven && !r->name, r->password, command);
     acl_users_drop(e, u);
     return access;
 }

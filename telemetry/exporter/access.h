@@ -1,8 +1,9 @@
-/* access.h - who may read the exporter's pages: the server's users.
+/* access.h - decides which of the server's users may read the exporter's pages.
  *
- * A page shows what a command shows, so who may run the command may read the page. Who tells no name
- * is the default user, as a client without AUTH, whose password a certificate can stand for. Where
- * that one needs none, protected-mode keeps other machines out, but for those that show a certificate.
+ * A page shows what a command shows, so a user who may run the command may read the page. A request
+ * without a name is the default user's, like a client without AUTH, and a certificate can replace
+ * that user's password. If that user needs none, protected-mode keeps other machines out, unless
+ * they show a certificate.
  *
  * Process: exporter. Locks: CHANNELS, while a user is read.
  */

@@ -1,4 +1,4 @@
-/* alarms.c - what an operator should look at now (see alarms.h). */
+/* alarms.c - see alarms.h. */
 #include "telemetry/exporter/alarms.h"
 
 #include "lib/base/clock.h"
@@ -20,12 +20,12 @@
 #define LATE_S 5
 #define REFUSED_MEMORY (1u << REFUSAL_MAXMEMORY | 1u << REFUSAL_REGION | 1u << REFUSAL_FILE_SYSTEM)
 
-/* A metric, or its share of a limit, that is as large as `from`, or a status that is 0. */
+/* An alarm rings if a metric, or its share of a limit, reaches `from`, or if a status is 0. */
 static const struct alarm {
     const char *metric, *limit; /* limit: another metric; NULL: none */
     double from;                /* 0: the metric is a status */
     const char *text;           /* %.0f: the number; of a share, its percents */
-    unsigned warns_of;          /* what need not be said once commands are refused for it */
+    unsigned warns_of;          /* the refusals that make this warning redundant */
 } alarms[] = {
     {"redis_aof_last_write_status", NULL, 0,
         "the append-only file cannot be written: see the server log", 1u << REFUSAL_LOG},
@@ -52,7 +52,7 @@ static const struct alarm {
         0},
 };
 
-/* A cache is full when it is well. */
+/* A full cache is normal. */
 static bool
 may_be_full(const struct metrics *r, const struct alarm *a)
 {
@@ -60,7 +60,7 @@ may_be_full(const struct metrics *r, const struct alarm *a)
 }
 
 static bool
-rings(const struct metrics *r, const struct alarm *a, double *number)
+alarm_rings(const struct metrics *r, const struct alarm *a, double *number)
 {
     double value = metrics_number(r, a->metric);
     double limit = a->limit ? metrics_number(r, a->limit) : 1;
@@ -72,7 +72,7 @@ rings(const struct metrics *r, const struct alarm *a, double *number)
 
 /* Applications are refused before maxclients is reached, if places are reserved. */
 static void
-tell_ordinary_places(json_t *all, const struct metrics *r)
+add_maxclients_alarm(json_t *all, const struct metrics *r)
 {
     const double share = health_ordinary_share(r);
     if (share >= NEARLY)
@@ -83,9 +83,9 @@ tell_ordinary_places(json_t *all, const struct metrics *r)
                 100 * share));
 }
 
-/* A cache too: the processes have less than their reserve meanwhile. */
+/* This applies to a cache too: the processes have less than their reserve meanwhile. */
 static void
-tell_oversize(json_t *all, const struct engine *e)
+add_oversize_alarm(json_t *all, const struct engine *e)
 {
     const uint64_t wanted = atomic_load(&e->control->region_extents);
     const uint64_t has = shm_hollow_backed_bytes(e->region->header) / SHM_EXTENT_BYTES;
@@ -104,9 +104,9 @@ alarm_with_age(const char *before, double seconds, const char *after)
                         : json_sprintf("%s%ld min%s", before, (long)seconds / 60, after);
 }
 
-/* Its data are old while the server that it follows is not to be had. */
+/* A replica's data are stale while it cannot reach its primary. */
 static void
-tell_link(json_t *all, const struct engine *e)
+add_link_alarm(json_t *all, const struct engine *e)
 {
     const struct replica_sh *r = replica_shared(e->control);
     const struct replica_role role = replica_role(r);
@@ -119,9 +119,9 @@ tell_link(json_t *all, const struct engine *e)
                 "the link to the primary has been down for ", down_s, ": see the server log"));
 }
 
-/* The link may be up again by now, so this alarm outlasts the full copy. */
+/* The link may be up again by now, so this alarm outlasts the full sync. */
 static void
-tell_divergence(json_t *all, const struct engine *e)
+add_divergence_alarm(json_t *all, const struct engine *e)
 {
     int64_t then_ms = atomic_load(&replica_shared(e->control)->upstream.diverged_ms);
     if (then_ms != 0 && clock_ms() - then_ms <= UPSTREAM_DIVERGED_MS)
@@ -132,7 +132,7 @@ tell_divergence(json_t *all, const struct engine *e)
 }
 
 static void
-tell_expiry(json_t *all, const struct engine *e)
+add_expiry_alarm(json_t *all, const struct engine *e)
 {
     const struct tls_expiry expiry = metrics_tls_expiry(e);
     const time_t now = time(NULL);
@@ -145,7 +145,7 @@ tell_expiry(json_t *all, const struct engine *e)
 
 /* While writes are refused for it, the verdict's advice says more. */
 static void
-tell_failed_save(json_t *all, const struct engine *e, const struct verdict *v)
+add_failed_save_alarm(json_t *all, const struct engine *e, const struct verdict *v)
 {
     char cause[REFUSAL_TEXT_MAX];
     if (!atomic_load(&e->control->persist.save.last_failed) || (v->limits & 1u << REFUSAL_SNAPSHOT))
@@ -167,10 +167,10 @@ alarms_tell(struct engine *e, const struct verdict *v)
     if (loss)
         json_array_append_new(all, json_string(loss));
     json_array_extend(all, v->advice);
-    tell_failed_save(all, e, v);
+    add_failed_save_alarm(all, e, v);
     for (size_t i = 0; i < sizeof alarms / sizeof alarms[0]; i++) {
         double number = 0;
-        if (!(alarms[i].warns_of & v->limits) && rings(&r, &alarms[i], &number))
+        if (!(alarms[i].warns_of & v->limits) && alarm_rings(&r, &alarms[i], &number))
             json_array_append_new(all, json_sprintf(alarms[i].text, number));
     }
     const enum default_log_pause pause = default_log_paused(e->control);
@@ -182,10 +182,10 @@ alarms_tell(struct engine *e, const struct verdict *v)
     char quorum[WRITE_STATUS_TEXT];
     if (write_status_alarm(e, quorum))
         json_array_append_new(all, json_string(quorum));
-    tell_ordinary_places(all, &r);
-    tell_oversize(all, e);
-    tell_expiry(all, e);
-    tell_link(all, e);
-    tell_divergence(all, e);
+    add_maxclients_alarm(all, &r);
+    add_oversize_alarm(all, e);
+    add_expiry_alarm(all, e);
+    add_link_alarm(all, e);
+    add_divergence_alarm(all, e);
     return all;
 }

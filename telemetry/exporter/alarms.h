@@ -1,5 +1,5 @@
-/* alarms.h - what an operator should look at now, in sentences: what the alerts in dashboards/ are
- * about, for who has only the page.
+/* alarms.h - writes the status page's alarms: sentences about what an operator should check now.
+ * They cover the alerts in dashboards/, for an operator who has only the page.
  *
  * Process: exporter. Locks: none.
  */

@@ -1,4 +1,4 @@
-/* big.c - the keys with the largest values (see big.h).
+/* big.c - see big.h.
  */
 #include "telemetry/exporter/big.h"
 
@@ -18,7 +18,7 @@
 #define IDLE_MS 1000u
 #define SECOND_NS 1000000000ll
 
-struct look {
+struct key_scan {
     struct big *big;
     const struct shm_region *region;
     unsigned seen;
@@ -27,7 +27,7 @@ struct look {
 };
 
 static void
-insert(struct big_list *l, const struct big_key *k)
+insert_by_size(struct big_list *l, const struct big_key *k)
 {
     unsigned i = l->n;
     while (i > 0 && l->key[i - 1].bytes < k->bytes)
@@ -45,12 +45,12 @@ count_key(struct big *b, const struct big_key *k)
     _Static_assert(PREFIX_MAX <= BIG_NAME_MAX, "a name has the key's prefix");
     b->db_bytes[k->db] += k->bytes;
     prefixes_add(&b->kinds, k->name, MIN(k->len, PREFIX_MAX), k->bytes);
-    insert(&b->found, k);
+    insert_by_size(&b->found, k);
 }
 
-/* All but its bytes. */
+/* Fills in all members except `bytes`. */
 static struct big_key
-key_of(const struct look *l, uint64_t position, const struct shm_entry_sh *entry)
+key_of(const struct key_scan *l, uint64_t position, const struct shm_entry_sh *entry)
 {
     struct string_view name;
     type_string_view_key(&name, l->region, entry);
@@ -61,9 +61,9 @@ key_of(const struct look *l, uint64_t position, const struct shm_entry_sh *entry
 }
 
 static void
-look_at(void *arg, uint64_t position, struct shm_place *p)
+visit_key(void *arg, uint64_t position, struct shm_place *p)
 {
-    struct look *l = arg;
+    struct key_scan *l = arg;
     struct big_key k = key_of(l, position, p->entry);
     l->seen++;
     if (type_body(p->entry) == TYPE_BODY_ROOT) {
@@ -77,17 +77,17 @@ look_at(void *arg, uint64_t position, struct shm_place *p)
 static void
 match_key(void *arg, uint64_t position, struct shm_place *p)
 {
-    struct look *l = arg;
+    struct key_scan *l = arg;
     const struct big_key k = key_of(l, position, p->entry);
     if (k.len == l->sought->len && k.type == l->sought->type &&
         memcmp(k.name, l->sought->name, MIN(k.len, sizeof k.name)) == 0)
         l->entry = p->entry;
 }
 
-/* Goes on with a collection, which may have changed or gone since the last step. False: it is
+/* Continues with a collection, which may have changed or gone since the last step. False: it is
  * done. */
 static bool
-measure_collection(struct look *l, const struct shm_tree *t, struct big_key *k)
+measure_collection(struct key_scan *l, const struct shm_tree *t, struct big_key *k)
 {
     struct type_root_measure *m = &l->big->measure;
     const int64_t until_ns = clock_ns() + HOLD_NS;
@@ -128,22 +128,22 @@ next_database(struct big *b, const struct shm_region *r)
 }
 
 static void
-scan_keys(struct look *l, const struct shm_tree *t)
+scan_keys(struct key_scan *l, const struct shm_tree *t)
 {
     struct big *b = l->big;
-    while (l->seen < HOLD && shm_table_scan(t, &b->position, look_at, l))
+    while (l->seen < HOLD && shm_table_scan(t, &b->position, visit_key, l))
         ;
     b->is_at_end = b->position == 0;
     if (buf_failed(&b->waiting)) /* without memory this walk lacks these collections */
         buf_clear(&b->waiting, 0);
 }
 
-/* Entries of one shard, or elements of one collection, under the lock. False: it is not to be had
- * now. */
+/* Reads some entries of one shard, or elements of one collection, under the lock. False: the lock
+ * is busy. */
 static bool
-walk(struct big *b, struct engine *e)
+walk_under_lock(struct big *b, struct engine *e)
 {
-    struct look l = {.big = b, .region = e->region};
+    struct key_scan l = {.big = b, .region = e->region};
     struct big_key k = {.position = b->position};
     const bool measures = buf_pending(&b->waiting) > 0;
     if (measures)
@@ -167,7 +167,7 @@ walk(struct big *b, struct engine *e)
     return entered;
 }
 
-/* Does somebody look, and is it time? */
+/* Does somebody view the page, and is the pause between walks over? */
 static bool
 is_wanted(const struct big *b, int64_t now)
 {
@@ -182,7 +182,7 @@ big_step(struct big *b, struct engine *e)
     int64_t now = clock_ns(), until = now + BIG_STEP_US * 1000;
     if (!is_wanted(b, now))
         return IDLE_MS;
-    while (now < until && is_wanted(b, now) && shm_gate_is_open(e->region) && walk(b, e))
+    while (now < until && is_wanted(b, now) && shm_gate_is_open(e->region) && walk_under_lock(b, e))
         now = clock_ns();
     return BIG_EVERY_MS;
 }

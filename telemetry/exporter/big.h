@@ -1,11 +1,11 @@
-/* big.h - the keys with the largest values, and what kinds of keys take, found by a slow walk over all
- * keys.
+/* big.h - finds the keys with the largest values, and the memory of each key prefix, by a slow walk
+ * over all keys.
  *
- * The walk goes on only while somebody looks, in steps of a few microseconds under one shard's
- * lock, of at most BIG_STEP_US in all; so it takes some two percent of one core. It reads every
- * element of a collection, in such steps too, because no sample finds one large element among many.
- * What is told is the last complete walk with its age, and before there is one, what this one has
- * found so far.
+ * The walk runs only while somebody views the page, in steps of a few microseconds under one
+ * shard's lock, of at most BIG_STEP_US in all; so it takes some two percent of one core. It reads
+ * every element of a collection, in such steps too, because no sample finds one large element among
+ * many. The page shows the last complete walk with its age, and until there is one, what the first
+ * walk has found so far.
  *
  * Process: exporter. Locks: one shard's at a time, as SCAN. Crash: private memory.
  */
@@ -22,7 +22,7 @@
 #define BIG_NAME_MAX 112u
 #define BIG_STEP_US 1000
 #define BIG_EVERY_MS 50u
-#define BIG_LOOKED_S 30 /* it goes on for so long after somebody has looked */
+#define BIG_LOOKED_S 30 /* the walk runs for so long after the last request */
 #define BIG_REST_S 2    /* between two walks */
 
 struct big_key {
@@ -54,7 +54,7 @@ struct big {
     uint64_t db_bytes[SHM_DATABASES_MAX], last_db_bytes[SHM_DATABASES_MAX]; /* likewise */
 };
 
-/* One step, if somebody looks. Returns ms until the next. */
+/* Does one step, if somebody views the page. Returns ms until the next. */
 unsigned big_step(struct big *b, struct engine *e);
 /* {"complete", "age_s": since the walk began, "keys": [{"db", "key", "type", "bytes"}], "prefixes": as prefixes_tell}. NULL: no memory. */
 json_t *big_tell(struct big *b);

@@ -7,7 +7,8 @@
 #include "lib/base/tls/tls_vault.h"
 #include "lib/web/https.h"
 
-/* A glance first: the copy is made in order. Without memory for a new context the old one stays. */
+/* An unlocked read shows whether the vault has changed; only then this makes a consistent copy.
+ * Without memory for a new context the old one stays. */
 SSL_CTX *
 certificate_context(void *vault)
 {

@@ -1,4 +1,4 @@
-/* certificate.h - what the exporter shows clients over TLS: the server's certificate, as it is now.
+/* certificate.h - gives the exporter a TLS context with the server's current certificate.
  *
  * The texts come out of the vault that the master fills (base/tls/tls_vault.h), so no file is opened.
  *

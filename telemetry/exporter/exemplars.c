@@ -22,10 +22,9 @@ exemplar_add(struct buf *out, const struct engine *e, const struct metric_sample
     const struct command_row *row = command_find_full(cmd->value, strlen(cmd->value));
     if (!row || !trace_exemplar_get(tracing_shared(e->control), stats_id(row), step, &x))
         return;
-    double unit_ns = 1024 /
-        s->histogram->top[0]; /* seconds or microseconds: the first step tells */
+    double unit_ns = 1024 / s->histogram->top[0]; /* the first step gives the unit: s or us */
     traceparent_id_text(&x.trace, trace);
-    buf_truncate(out, out->len - 1); /* the line goes on */
+    buf_truncate(out, out->len - 1); /* removes the newline */
     buf_printf(out, " # {trace_id=\"%s\",span_id=\"%016" PRIx64 "\"} %.9g %" PRId64 ".%03d\n",
         trace, x.trace.span, (double)x.ns / unit_ns, x.time_ms / 1000, (int)(x.time_ms % 1000));
 }

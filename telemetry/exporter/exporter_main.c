@@ -1,11 +1,12 @@
-/* exporter_main.c - the exporter's process answers Prometheus over HTTP, on prometheus-listen.
+/* exporter_main.c - the exporter's process, which serves metrics and the status page over HTTP on
+ * prometheus-listen.
  *
- * The loop waits for the site's descriptors beside the master's orders. In between it notes what the
- * page at / shows of the last minutes.
+ * The loop waits for the site's descriptors and for the master's orders. In between it collects the
+ * samples that the page at / shows of the last minutes.
  *
  * Process: exporter, one, if there is a prometheus-listen. Locks: those of pages.h and big.h.
- * Crash: the listening socket is the master's, so who asks meanwhile waits for the successor.
- * Fails: without memory for the HTTP server it ends, and the master tries again.
+ * Crash: the listening socket is the master's, so new requests wait for the successor.
+ * Fails: without memory for the HTTP server it exits, and the master tries again.
  */
 #include <poll.h>
 #include <unistd.h>
@@ -21,9 +22,9 @@
 
 #define TURN_MS 250u /* the longest sleep */
 
-/* Notes what the time brought; returns ms until there is more to note. */
+/* Takes the samples that are due; returns ms until the next ones. */
 static unsigned
-look(struct exporter *x)
+collect_samples(struct exporter *x)
 {
     unsigned history_ms = history_look(&x->noted.history, &x->engine);
     unsigned big_ms = big_step(&x->noted.big, &x->engine);
@@ -33,11 +34,11 @@ look(struct exporter *x)
 }
 
 static void
-turn(struct exporter *x, const struct heritage *h)
+exporter_turn(struct exporter *x, const struct heritage *h)
 {
     static unsigned http_ms; /* until the site wants to run */
     struct shm_slot_sh *slot = &h->region->slots[x->engine.slot];
-    unsigned sleep_ms = look(x);
+    unsigned sleep_ms = collect_samples(x);
     int fd[2];
     health_look(&x->engine);
     site_events(&x->site, fd);
@@ -67,7 +68,7 @@ exporter_main(const struct heritage *h, unsigned slot)
     }
     process_up(h, slot);
     while (process_orders(h) == PROCESS_GO_ON)
-        turn(&x, h);
+        exporter_turn(&x, h);
     site_close(&x.site);
     engine_close(&x.engine);
     process_end(h, slot);

@@ -1,7 +1,7 @@
-/* exposition.c - the server's metrics as text (see exposition.h).
+/* exposition.c - see exposition.h.
  *
- * The table is walked once; what stands above a metric's values is written with the first of
- * them, so a metric without values leaves nothing.
+ * It walks the table once, and writes a metric's head with its first value, so a metric without
+ * values leaves no text.
  */
 #include "telemetry/exporter/exposition.h"
 
@@ -31,7 +31,7 @@ write_histogram(struct exposition *x, const char *name, const struct metric_samp
 }
 
 static void
-take(void *arg, const struct metric *m, const struct metric_sample *s)
+write_sample(void *arg, const struct metric *m, const struct metric_sample *s)
 {
     struct exposition *x = arg;
     if (x->begun != m)
@@ -48,7 +48,7 @@ void
 exposition_write(struct buf *out, struct engine *e, enum metric_form form)
 {
     struct exposition x = {.out = out, .form = form, .engine = e};
-    struct metrics r = {.engine = e, .give = take, .arg = &x};
+    struct metrics r = {.engine = e, .give = write_sample, .arg = &x};
     metrics_look(&r);
     for (const struct metric *m = metrics_table; m->name; m++)
         metrics_read(&r, m);

@@ -1,4 +1,4 @@
-/* exposition.h - the server's metrics as text (web/metric_text.h).
+/* exposition.h - writes the server's metrics as text (web/metric_text.h).
  *
  * Process: exporter. Locks: none. Fails: a buffer without memory has failed (buf_failed).
  */

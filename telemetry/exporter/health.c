@@ -1,6 +1,6 @@
-/* health.c - is the server alive, and does it serve? (see health.h)
+/* health.c - see health.h.
  *
- * The death of a worker is no reason for either: its successor is there within milliseconds.
+ * The death of a worker fails neither check, because its successor is there within milliseconds.
  */
 #include "telemetry/exporter/health.h"
 
@@ -25,7 +25,7 @@
 #define SILENT_S 3 /* its clients have noticed by then; a dozing worker still turns each 400 ms */
 #define CAUSE_BYTES 96u
 
-/* What each worker's long commands have told of their progress, and when that changed last. */
+/* The progress of each worker's long commands, and when it last changed. */
 static struct {
     uint64_t progress;
     int64_t moved_ns;
@@ -60,7 +60,7 @@ health_is_silent(const struct engine *e, unsigned worker)
     return silence_s(e, worker) >= SILENT_S;
 }
 
-/* The other places of control->workers are for offload workers, and for a later CONFIG SET. */
+/* The other slots of control->workers are for offload workers, and for a later CONFIG SET. */
 static unsigned
 count_workers(const struct engine *e)
 {
@@ -123,7 +123,7 @@ is_replica_by_map(const struct engine *e)
     return own < CLUSTER_NODES_MAX && (map->node[own].flags & CLUSTER_REPLICA);
 }
 
-/* A cluster of one node has no engine. */
+/* A cluster of one node has no etcd. */
 static bool
 waits_for_sentinel(const struct engine *e)
 {
@@ -132,7 +132,7 @@ waits_for_sentinel(const struct engine *e)
         (!e->cluster || s->map[atomic_load(&s->now) % 2].nodes > 1);
 }
 
-/* Why the next server of its group or cluster must not end yet; NULL: it may. A node judges only
+/* Why the next server of its group or cluster must not stop yet; NULL: it may. A node judges only
  * itself: else one lost shard would take all nodes out of service. */
 static const char *
 why_group_waits(const struct engine *e)

@@ -1,4 +1,4 @@
-/* history.c - the last minutes, second by second (see history.h).
+/* history.c - see history.h.
  *
  * The numbers are rows of the table of metrics. Times of commands are percentiles of those that
  * ended within the second; their order in a sample is that of `names`.
@@ -49,9 +49,9 @@ static const struct {
 #define PLACE_OF(event) (FIRST_TIME + TIMES - WAIT_FIRST + (event))
 _Static_assert(PLACE_OF(WAIT_EVENTS) == HISTORY_NUMBERS, "a sample has a place for each number");
 
-/* Of the counter at this place of a sample, in a second. */
+/* The growth per second of the counter at this place of a sample. */
 static double
-growth(struct history *h, size_t place, double total, double seconds)
+growth_per_second(struct history *h, size_t place, double total, double seconds)
 {
     /* after CONFIG RESETSTAT it begins again */
     double before = total < h->total[place] ? 0 : h->total[place];
@@ -67,7 +67,7 @@ read_metrics(struct history *h, struct engine *e, double seconds, double *sample
     for (size_t i = 0; i < METRICS; i++) {
         const struct metric *m = metrics_find(numbers[i].metric);
         double value = m->number(&r, m->member);
-        sample[i] = m->kind == METRIC_COUNTER ? growth(h, i, value, seconds) : value;
+        sample[i] = m->kind == METRIC_COUNTER ? growth_per_second(h, i, value, seconds) : value;
     }
 }
 
@@ -76,7 +76,7 @@ static void
 read_waits(struct history *h, const struct engine *e, double seconds, double *sample)
 {
     for (enum wait_event event = WAIT_FIRST; event < WAIT_EVENTS; event++)
-        sample[PLACE_OF(event)] = growth(
+        sample[PLACE_OF(event)] = growth_per_second(
             h, PLACE_OF(event), (double)stats_wait_sum(e, event).ns / SECOND_NS, seconds);
 }
 
@@ -120,7 +120,7 @@ history_look(struct history *h, struct engine *e)
         sample[RESTARTS] = count_restarts(e);
         read_times(h, e, sample);
         read_waits(h, e, seconds, sample);
-        h->samples += h->taken_ns != 0; /* the first look only notes the totals */
+        h->samples += h->taken_ns != 0; /* the first call only notes the totals */
         h->taken_ns = now;
         h->next_ns = now - h->next_ns > SECOND_NS ? now + SECOND_NS : h->next_ns + SECOND_NS;
     }

@@ -1,5 +1,4 @@
-/* history.h - what the server did in the last minutes, second by second: whoever opens the page
- * sees how it came to what is now.
+/* history.h - keeps one sample a second of the last minutes, for the status page's charts.
  *
  * Process: exporter; private memory, so a new exporter begins with nothing. Locks: none.
  */
@@ -16,7 +15,7 @@
 #define HISTORY_NUMBERS (23u + WAIT_EVENTS - WAIT_FIRST)
 
 struct history {
-    int64_t begun_ms;               /* wall clock; tells one exporter's samples from another's */
+    int64_t begun_ms;               /* wall clock; identifies this exporter's samples */
     int64_t next_ns;                /* time of the next sample */
     int64_t taken_ns;               /* of the last; 0: there is none */
     uint64_t samples;               /* taken so far; modulo HISTORY_SECONDS their places */

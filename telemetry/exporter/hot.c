@@ -1,7 +1,8 @@
-/* hot.c - the keys that clients ask for most now (see hot.h).
+/* hot.c - see hot.h.
  *
- * There is room for a fixed number of keys; a new one takes the place of the lightest. What is hot
- * comes again and again, so it stays, and a key that was seen once among thousands is not told.
+ * There is room for a fixed number of keys; a new one replaces the one with the least weight. A hot
+ * key comes again and again, so it stays, and a key that was seen once among thousands is not
+ * reported.
  */
 #include "telemetry/exporter/hot.h"
 
@@ -17,24 +18,24 @@
 #define RATE_LEAST 2.0     /* requests a second; on a quiet server some key is always the first */
 
 static size_t
-kept_of(const struct hot_key_sh *k)
+stored_name_len(const struct hot_key_sh *k)
 {
     return k->len < sizeof k->name ? k->len : sizeof k->name;
 }
 
 static bool
-is_same(const struct hot_key_sh *a, const struct hot_key_sh *b)
+is_same_key(const struct hot_key_sh *a, const struct hot_key_sh *b)
 {
     return a->len == b->len && a->db == b->db && a->hash == b->hash &&
-        memcmp(a->name, b->name, kept_of(a)) == 0;
+        memcmp(a->name, b->name, stored_name_len(a)) == 0;
 }
 
 static void
-add(struct hot *h, const struct hot_key_sh *k)
+add_sample(struct hot *h, const struct hot_key_sh *k)
 {
     struct hot_entry *lightest = h->entry;
     unsigned i = 0;
-    while (i < h->entries && !is_same(&h->entry[i].key, k)) {
+    while (i < h->entries && !is_same_key(&h->entry[i].key, k)) {
         if (h->entry[i].weight < lightest->weight)
             lightest = &h->entry[i];
         i++;
@@ -48,7 +49,7 @@ add(struct hot *h, const struct hot_key_sh *k)
 }
 
 static void
-fade(struct hot *h, int64_t now)
+decay_weights(struct hot *h, int64_t now)
 {
     double rest = exp(-(double)(now - h->looked_ns) / 1e9 / HOT_MEMORY_S);
     for (unsigned i = 0; i < h->entries; i++) {
@@ -65,21 +66,21 @@ hot_look(struct hot *h, const struct engine *e)
     bool first = h->begun_ns == 0;
     if (first)
         h->begun_ns = h->looked_ns = now;
-    fade(h, now);
+    decay_weights(h, now);
     for (unsigned w = 0; w < e->control->workers; w++) {
         uint64_t noted = hot_keys_noted(e, w);
         uint64_t at = first ? noted : h->seen[w];
         for (at = noted - at < HOT_KEYS_RING ? at : noted - HOT_KEYS_RING; at < noted; at++) {
             struct hot_key_sh k;
             if (hot_keys_read(e, w, at, &k))
-                add(h, &k);
+                add_sample(h, &k);
         }
         h->seen[w] = noted;
     }
 }
 
 static int
-heavier(const void *a, const void *b)
+compare_weights(const void *a, const void *b)
 {
     double x = ((const struct hot_entry *)a)->weight, y = ((const struct hot_entry *)b)->weight;
     return (x < y) - (x > y);
@@ -91,7 +92,7 @@ hot_tell(struct hot *h)
     json_t *all = json_array();
     double age_s = (double)(h->looked_ns - h->begun_ns) / 1e9;
     double over_s = HOT_MEMORY_S * (1 - exp(-age_s / HOT_MEMORY_S));
-    qsort(h->entry, h->entries, sizeof h->entry[0], heavier);
+    qsort(h->entry, h->entries, sizeof h->entry[0], compare_weights);
     for (unsigned i = 0; i < h->entries && json_array_size(all) < HOT_TOLD; i++) {
         const struct hot_entry *x = &h->entry[i];
         bool may_be_chance = x->samples < SAMPLES_ENOUGH && x->weight > 1.5 * x->samples;
@@ -99,7 +100,8 @@ hot_tell(struct hot *h)
             continue;
         json_array_append_new(all,
             json_pack("{s:I, s:o, s:f}", "db", (json_int_t)x->key.db, "key",
-                shown(x->key.name, kept_of(&x->key), x->key.len), "rate", x->weight / over_s));
+                shown(x->key.name, stored_name_len(&x->key), x->key.len), "rate",
+                x->weight / over_s));
     }
     return all;
 }

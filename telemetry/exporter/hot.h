@@ -1,4 +1,4 @@
-/* hot.h - the keys that clients ask for most now, made of the workers' samples (hot_keys.h).
+/* hot.h - finds the keys that clients use most now, from the workers' samples (hot_keys.h).
  *
  * Each key's weight fades with HOT_MEMORY_S; weights over that time are requests a second.
  *
@@ -18,7 +18,7 @@
 
 struct hot_entry {
     struct hot_key_sh key;
-    double weight;  /* requests, those of long ago hardly counted */
+    double weight;  /* requests; older ones count less */
     double samples; /* likewise */
 };
 
@@ -29,7 +29,7 @@ struct hot {
     struct hot_entry entry[HOT_KEPT];
 };
 
-/* Takes what is new. To be called several times a second, or samples are lost. */
+/* Reads the workers' new samples. Call it several times a second, or samples are lost. */
 void hot_look(struct hot *h, const struct engine *e);
 /* [{"db", "key", "rate"}], the hottest first. NULL: no memory. */
 json_t *hot_tell(struct hot *h);

@@ -11,7 +11,7 @@
 #define LOOKED_NS 10000000000LL
 
 static void
-insert(struct large_list *l, const struct client_sh *c)
+insert_by_memory(struct large_list *l, const struct client_sh *c)
 {
     unsigned i = l->n;
     while (i > 0 && l->client[i - 1].memory < c->memory)
@@ -32,11 +32,11 @@ large_step(struct large *l, struct engine *e)
         size_t n;
         struct client_view *some = clients_some(e, &l->place, &n);
         for (size_t c = 0; c < n; c++)
-            insert(&l->found, &some[c].copy);
+            insert_by_memory(&l->found, &some[c].copy);
         free(some);
         if (l->place.slot > 0 || l->place.off)
             continue;
-        l->last = l->found; /* it has come round */
+        l->last = l->found; /* the walk is complete */
         l->found.n = 0;
         return;
     }
@@ -50,7 +50,7 @@ text_of(const char *s, size_t room)
     return shown(s, length, length + 1 >= room ? SIZE_MAX : length);
 }
 
-/* What CLIENT SETINFO has said; it has no blanks. */
+/* The library's name from CLIENT SETINFO; it has no blanks. */
 static json_t *
 library_of(const struct client_sh *c)
 {

@@ -1,7 +1,7 @@
-/* large.h - the clients whose buffers take most memory.
+/* large.h - finds the clients whose buffers take most memory.
  *
- * All clients' records are looked at, some hundred at a time and only while somebody looks at the
- * page; so it costs the same with ten clients as with ten thousand, of which it then tells later.
+ * The exporter reads all clients' records, some hundred at a time and only while somebody views the
+ * page. So ten thousand clients cost as much per step as ten, but their result comes later.
  *
  * Process: exporter; private memory. Locks: none.
  */
@@ -22,10 +22,10 @@ struct large_list {
 struct large {
     int64_t asked_ns; /* 0: never */
     struct clients_place place;
-    struct large_list found, last; /* of the walk that goes on, and of the last whole one */
+    struct large_list found, last; /* of the running walk, and of the last whole one */
 };
 
-/* A step of the walk, if somebody looks. To be called several times a second. */
+/* Does a step of the walk, if somebody views the page. Call it several times a second. */
 void large_step(struct large *l, struct engine *e);
 /* [{"client", "db", "library", "name", "user", "command", "idle_s", "bytes"}], the largest first.
  * NULL: no memory. */

@@ -1,4 +1,4 @@
-/* pages.c - what the exporter answers to which path (see pages.h). */
+/* pages.c - see pages.h. */
 #include "telemetry/exporter/pages.h"
 
 #include <string.h>
@@ -29,7 +29,7 @@ page_metrics(struct site *s, struct MHD_Connection *c, const struct page *p, con
     return MHD_HTTP_OK;
 }
 
-/* An argument that is a number; 0: it is not there. False: it is something else. */
+/* Reads a numeric argument of the URL; 0 if it is absent. False: it is not a number. */
 static bool
 read_number(struct MHD_Connection *c, const char *name, int64_t *n)
 {
@@ -38,7 +38,7 @@ read_number(struct MHD_Connection *c, const char *name, int64_t *n)
     return !text || (decimal_read(text, strlen(text), n) && *n >= 0);
 }
 
-/* Who has samples of this exporter's says which one he wants next. */
+/* A browser that has samples of this exporter names the next one that it needs. */
 static unsigned
 page_status(struct site *s, struct MHD_Connection *c, const struct page *p, const char **type)
 {
@@ -129,7 +129,7 @@ static const struct page pages[] = {
 };
 
 static enum access
-judge(void *exporter, const struct reader *r, const char *const command[2])
+judge_access(void *exporter, const struct reader *r, const char *const command[2])
 {
     struct exporter *x = exporter;
     return access_of(&x->engine, r, command);
@@ -148,7 +148,7 @@ pages_open(struct exporter *x, int listener, https_context *context, void *arg)
     x->site.owner = x;
     x->site.pages = pages;
     x->site.places = "/, /metrics, /health and /ready";
-    x->site.judge = judge;
+    x->site.judge = judge_access;
     x->site.audits = pages_audits;
     return site_open(&x->site, listener, context, arg);
 }

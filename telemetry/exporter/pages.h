@@ -1,4 +1,4 @@
-/* pages.h - what the exporter answers to which path, and to whom.
+/* pages.h - routes the exporter's HTTP requests to its pages, and checks access.
  *
  * Process: exporter. Locks: the slow log's, and CHANNELS while a user is read; none is held outside.
  */

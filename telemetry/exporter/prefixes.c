@@ -18,9 +18,9 @@ prefix_len(const char *name, size_t len)
     return 0;
 }
 
-/* Where a prefix stands, or would. */
+/* Finds a prefix's place, or the free place that it would get. */
 static struct prefix *
-find(struct prefixes *p, const char *name, size_t len)
+find_prefix(struct prefixes *p, const char *name, size_t len)
 {
     uint32_t hash = 2166136261u; /* FNV-1a */
     for (size_t i = 0; i < len; i++)
@@ -31,7 +31,7 @@ find(struct prefixes *p, const char *name, size_t len)
     return at;
 }
 
-/* At least one goes, so there is room again. */
+/* Merges the prefixes that are not above the mean. That frees at least one place. */
 static void
 make_room(struct prefixes *p)
 {
@@ -45,7 +45,7 @@ make_room(struct prefixes *p)
     p->used = 0;
     for (unsigned i = 0; i < PREFIXES; i++) {
         if (all[i].keys > 0 && all[i].bytes > mean) {
-            *find(p, all[i].name, all[i].len) = all[i];
+            *find_prefix(p, all[i].name, all[i].len) = all[i];
             p->used++;
         } else {
             p->others.keys += all[i].keys;
@@ -58,10 +58,10 @@ void
 prefixes_add(struct prefixes *p, const char *name, size_t len, uint64_t bytes)
 {
     size_t n = prefix_len(name, len);
-    struct prefix *at = find(p, name, n);
+    struct prefix *at = find_prefix(p, name, n);
     if (at->keys == 0 && p->used == USED_MAX) {
         make_room(p);
-        at = find(p, name, n);
+        at = find_prefix(p, name, n);
     }
     if (at->keys == 0) {
         memcpy(at->name, name, n);
@@ -73,7 +73,7 @@ prefixes_add(struct prefixes *p, const char *name, size_t len, uint64_t bytes)
 }
 
 static json_t *
-tell_one(const struct prefix *x, json_t *name)
+prefix_json(const struct prefix *x, json_t *name)
 {
     return json_pack("{s:o, s:I, s:I}", "prefix", name, "keys", (json_int_t)x->keys, "bytes",
         (json_int_t)x->bytes);
@@ -101,9 +101,10 @@ prefixes_tell(const struct prefixes *p)
     for (unsigned i = 0; i < n; i++) {
         rest.keys -= top[i]->keys;
         rest.bytes -= top[i]->bytes;
-        json_array_append_new(all, tell_one(top[i], shown(top[i]->name, top[i]->len, top[i]->len)));
+        json_array_append_new(
+            all, prefix_json(top[i], shown(top[i]->name, top[i]->len, top[i]->len)));
     }
     if (rest.keys > 0)
-        json_array_append_new(all, tell_one(&rest, json_null()));
+        json_array_append_new(all, prefix_json(&rest, json_null()));
     return all;
 }

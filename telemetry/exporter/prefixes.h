@@ -1,9 +1,9 @@
-/* prefixes.h - which kinds of keys take the memory: keys and bytes by what stands before the first
- * separator of a key (user:1000 is of user:).
+/* prefixes.h - sums keys and their memory by prefix: the text up to a key's first separator (user:
+ * for user:1000).
  *
- * There is room for so many kinds; when it is full, those below the mean are added up as others. So
- * a kind that takes much is there, and a database whose keys begin with numbers of all sorts costs no
- * more than another.
+ * The table has a fixed size. When it is full, the prefixes below the mean are merged into
+ * `others`. So a prefix that takes much memory stays, and a database whose keys begin with all
+ * sorts of numbers costs no more than another.
  *
  * Process: exporter; private memory. Locks: none.
  */
@@ -30,7 +30,7 @@ struct prefixes {
     struct prefix place[PREFIXES];
 };
 
-/* A key, of which name has up to PREFIX_MAX bytes, and the memory that it takes. */
+/* Adds a key, of which name has up to PREFIX_MAX bytes, and the memory that it takes. */
 void prefixes_add(struct prefixes *p, const char *name, size_t len, uint64_t bytes);
 /* [{"prefix", "keys", "bytes"}], the largest first; a prefix of null: all others. NULL: no memory. */
 json_t *prefixes_tell(const struct prefixes *p);

@@ -1,4 +1,4 @@
-/* probe.h - would an ordinary read or write be refused now?
+/* probe.h - checks whether the server would refuse an ordinary read or write now.
  *
  * The probe takes a GET and a SET of a client with all rights through the workers' table of checks
  * (runtime/server/tbl_checks.h), and runs neither. It has a row for each check of that table, so a

@@ -1,4 +1,4 @@
-/* status.c - what the page shows, as JSON (see status.h).
+/* status.c - see status.h.
  *
  * Each part is an object or a list of its own, which the page draws as it comes. Texts of clients
  * are strings and nothing else.
@@ -53,7 +53,7 @@ join_reasons(const struct buf *lines)
 }
 
 static json_t *
-tell_server(const struct engine *e, const struct verdict *v)
+server_json(const struct engine *e, const struct verdict *v)
 {
     const struct control_sh *c = e->control;
     struct usage_memory m;
@@ -74,7 +74,7 @@ tell_server(const struct engine *e, const struct verdict *v)
 /* Without database-limit their bytes are those of the last whole walk over the keys: 0 before that
  * has seen any. */
 static json_t *
-tell_databases(struct engine *e, const struct big *big)
+databases_json(struct engine *e, const struct big *big)
 {
     json_t *all = json_array();
     for (unsigned db = 0; db < e->region->databases; db++) {
@@ -98,7 +98,7 @@ tell_databases(struct engine *e, const struct big *big)
 }
 
 static json_t *
-tell_indexes(const struct engine *e)
+indexes_json(const struct engine *e)
 {
     const struct search_report report = *search_report_read(e);
     json_t *all = json_array();
@@ -115,7 +115,7 @@ tell_indexes(const struct engine *e)
 }
 
 static json_t *
-tell_processes(const struct engine *e)
+processes_json(const struct engine *e)
 {
     json_t *all = json_array();
     for (unsigned s = 0; s < e->region->nslots; s++) {
@@ -144,7 +144,7 @@ struct named_metric {
 };
 
 static json_t *
-tell_metrics(struct engine *e, const struct named_metric *numbers, size_t count)
+metrics_json(struct engine *e, const struct named_metric *numbers, size_t count)
 {
     struct metrics r = {.engine = e};
     json_t *all = json_object();
@@ -157,9 +157,9 @@ tell_metrics(struct engine *e, const struct named_metric *numbers, size_t count)
     return all;
 }
 
-/* What would be lost with the machine. */
+/* How much a crash of the machine would lose. */
 static json_t *
-tell_disk(struct engine *e)
+disk_json(struct engine *e)
 {
     static const struct named_metric numbers[] = {
         {"saves", "redis_rdb_saves_total"},
@@ -173,11 +173,11 @@ tell_disk(struct engine *e)
         {"log_waiting", "kvstash_log_waiting_records"},
         {"log_late_s", "kvstash_log_unsynced_seconds"},
     };
-    return tell_metrics(e, numbers, sizeof numbers / sizeof numbers[0]);
+    return metrics_json(e, numbers, sizeof numbers / sizeof numbers[0]);
 }
 
 static json_t *
-tell_compression(struct engine *e)
+compression_json(struct engine *e)
 {
     static const struct named_metric numbers[] = {
         {"values", "kvstash_cold_values"},
@@ -188,14 +188,14 @@ tell_compression(struct engine *e)
         {"warmed", "kvstash_cold_warmed_total"},
         {"write_waits", "kvstash_cold_write_waits_total"},
     };
-    json_t *all = tell_metrics(e, numbers, sizeof numbers / sizeof numbers[0]);
+    json_t *all = metrics_json(e, numbers, sizeof numbers / sizeof numbers[0]);
     json_object_set_new(all, "on", json_boolean(config_yes(e, PARAM_COLD_COMPRESSION)));
     json_object_set_new(all, "after_s", json_integer(config_number(e, PARAM_COLD_AFTER)));
     return all;
 }
 
 static json_t *
-tell_budget(const struct engine *e)
+budget_json(const struct engine *e)
 {
     struct usage_memory m;
     struct reserve_item items[RESERVE_ITEMS];
@@ -209,10 +209,10 @@ tell_budget(const struct engine *e)
         "{s:I, s:o}", "limit", (json_int_t)atomic_load(&e->control->budget.limit), "items", all);
 }
 
-/* The server that this one follows, and those that follow it. Only a primary knows how far
- * behind a replica is, and only after its full sync. */
+/* This server's primary and replicas. Only a primary knows how far behind a replica is, and only
+ * after its full sync. */
 static json_t *
-tell_links(const struct engine *e)
+links_json(const struct engine *e)
 {
     static const char *const states[] = {[UPSTREAM_NONE] = "none",
         [UPSTREAM_CONNECT] = "not connected",
@@ -247,9 +247,9 @@ tell_links(const struct engine *e)
 
 /* ---- commands -------------------------------------------------------------------------------- */
 
-/* Totals: what a second brought is the difference to the last answer. */
+/* These are totals: the page subtracts those of the previous answer to get rates. */
 static json_t *
-tell_commands(const struct engine *e)
+commands_json(const struct engine *e)
 {
     json_t *all = json_array();
     for (unsigned id = 0; id < stats_count(); id++) {
@@ -270,7 +270,7 @@ tell_commands(const struct engine *e)
 
 /* A script chooses the code of its errors, so that is a client's text. */
 static json_t *
-tell_errors(const struct engine *e)
+errors_json(const struct engine *e)
 {
     struct stats_errors errors[STATS_ERRORS];
     json_t *all = json_array();
@@ -284,7 +284,7 @@ tell_errors(const struct engine *e)
 }
 
 static json_t *
-tell_slow_one(const char *at)
+slow_entry_json(const char *at)
 {
     struct slowlog_entry e;
     memcpy(&e, at, sizeof e);
@@ -303,7 +303,7 @@ tell_slow_one(const char *at)
 
 /* The newest first. */
 static json_t *
-tell_slow(struct engine *e)
+slowlog_json(struct engine *e)
 {
     size_t n = 0;
     json_t *all = json_array();
@@ -313,7 +313,7 @@ tell_slow(struct engine *e)
         struct slowlog_entry entry;
         memcpy(&entry, at, sizeof entry);
         if (n - i <= SLOW_TOLD)
-            json_array_insert_new(all, 0, tell_slow_one(at));
+            json_array_insert_new(all, 0, slow_entry_json(at));
         at += entry.bytes;
     }
     free(copy);
@@ -321,7 +321,7 @@ tell_slow(struct engine *e)
 }
 
 static json_t *
-tell_fallbacks(void)
+fallbacks_json(void)
 {
     json_t *all = json_array();
     for (unsigned id = 0; id < FALLBACKS; id++) {
@@ -347,16 +347,16 @@ status_write(struct buf *out, struct engine *e, struct noted *n, uint64_t from, 
     health_judge(e, &v);
     json_t *all = json_pack(
         "{s:o, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "server",
-        tell_server(e, &v), "refuses", v.effect > EFFECT_UNREADY, "alarms", alarms_tell(e, &v),
-        "history", history_tell(&n->history, from), "commands", tell_commands(e), "databases",
-        tell_databases(e, &n->big), "errors", tell_errors(e), "hot", hot_tell(&n->hot), "big",
-        big_tell(&n->big), "slow", tell_slow(e), "processes", tell_processes(e), "disk",
-        tell_disk(e), "links", tell_links(e), "clients",
+        server_json(e, &v), "refuses", v.effect > EFFECT_UNREADY, "alarms", alarms_tell(e, &v),
+        "history", history_tell(&n->history, from), "commands", commands_json(e), "databases",
+        databases_json(e, &n->big), "errors", errors_json(e), "hot", hot_tell(&n->hot), "big",
+        big_tell(&n->big), "slow", slowlog_json(e), "processes", processes_json(e), "disk",
+        disk_json(e), "links", links_json(e), "clients",
         clients ? large_tell(&n->large) : json_null());
-    json_object_set_new(all, "indexes", tell_indexes(e));
-    json_object_set_new(all, "compression", tell_compression(e));
-    json_object_set_new(all, "budget", tell_budget(e));
-    json_object_set_new(all, "fallbacks", tell_fallbacks());
+    json_object_set_new(all, "indexes", indexes_json(e));
+    json_object_set_new(all, "compression", compression_json(e));
+    json_object_set_new(all, "budget", budget_json(e));
+    json_object_set_new(all, "fallbacks", fallbacks_json());
     verdict_destroy(&v);
     json_put(out, all, JSON_COMPACT | JSON_REAL_PRECISION(DIGITS));
 }

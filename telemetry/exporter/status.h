@@ -1,4 +1,4 @@
-/* status.h - what the page at / shows, as JSON.
+/* status.h - writes the data of the page at / as JSON.
  *
  * Process: exporter. Locks: the slow log's, taken inside. Fails: a buffer without memory has failed
  * (buf_failed).
@@ -13,7 +13,7 @@
 #include "telemetry/exporter/large.h"
 #include "runtime/server/engine.h"
 
-/* What the exporter has noted since it began. */
+/* The samples that the exporter has collected since its start. */
 struct noted {
     struct history history;
     struct hot hot;
@@ -21,8 +21,8 @@ struct noted {
     struct large large;
 };
 
-/* Appends everything; of the history what came from sample number `from` on; clients: who asks may
- * see who they are. */
+/* Appends everything, and the history from sample number `from` on. clients: the user may see the
+ * list of clients. */
 void status_write(struct buf *out, struct engine *e, struct noted *n, uint64_t from, bool clients);
 
 #endif

@@ -1,4 +1,4 @@
-/* verdict.h - what clients get from this server now, why, and what helps.
+/* verdict.h - collects the verdict on the server: how it serves clients now, why, and what helps.
  *
  * The status page's headline, its advice and /ready all show one verdict, so they agree.
  * health_judge makes it.
@@ -16,7 +16,7 @@
 /* From the least to the worst. */
 enum effect {
     EFFECT_NONE,
-    EFFECT_UNREADY, /* clients are served, but a rollout must not go on yet */
+    EFFECT_UNREADY, /* clients are served, but a rollout must not continue yet */
     EFFECT_NO_CONNECTIONS,
     EFFECT_SOME_WAIT,
     EFFECT_SOME_REFUSED,

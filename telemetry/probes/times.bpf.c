@@ -1,8 +1,8 @@
 /* times.bpf.c - runs in the kernel for kvstash-trace: turns probes into histograms.
  *
- * base/probes.h tells which probes there are. What a thread is about stands in `threads`; one that
- * has begun a command is a worker's, and from then on its time without a core is counted too.
- * Maps are read from outside at the end.
+ * base/probes.h lists the probes. `threads` has each thread's current operation. A thread that has
+ * begun a command is a worker's, and from then on its time without a core is counted too.
+ * kvstash-trace reads the maps at the end.
  */
 #include <stdbool.h>
 
@@ -16,7 +16,7 @@
 
 #include "telemetry/probes/times.h"
 
-/* The two members that are looked at; where they lie in this kernel, its BTF tells. */
+/* The two members that this program reads; the kernel's BTF gives their offsets. */
 struct task_struct {
     int pid;
     unsigned int __state;
@@ -60,7 +60,7 @@ step_of(__u64 ns)
 }
 
 static void
-count(struct times_key *key, __u64 ns)
+count_time(struct times_key *key, __u64 ns)
 {
     struct times *t = bpf_map_lookup_elem(&all_times, key);
     if (!t) {
@@ -78,7 +78,7 @@ static void
 count_number(__u32 what, __u32 number, __u64 ns)
 {
     struct times_key key = {.what = what, .number = number};
-    count(&key, ns);
+    count_time(&key, ns);
 }
 
 static struct thread *
@@ -117,14 +117,14 @@ BPF_USDT(command__done, const char *name)
         return 0;
     __u64 ns = bpf_ktime_get_ns() - t->command;
     bpf_probe_read_user_str(key.name, sizeof key.name, name);
-    count(&key, ns);
+    count_time(&key, ns);
     if (t->lock_ns) {
         key.what = TIMES_LOCK;
-        count(&key, t->lock_ns);
+        count_time(&key, t->lock_ns);
     }
     if (t->commit_ns) {
         key.what = TIMES_COMMIT;
-        count(&key, t->commit_ns);
+        count_time(&key, t->commit_ns);
     }
     t->command = 0;
     return 0;

@@ -1,4 +1,4 @@
-/* times.h - what the program in the kernel counts for kvstash-trace: shared by both.
+/* times.h - the histograms that kvstash-trace shares with its BPF program.
  *
  * Times fall into steps of powers of two: step n has those from 2^n up to 2^(n+1) ns.
  */
@@ -14,7 +14,7 @@ enum times_what {
     TIMES_COMMIT,  /* in it: the commit */
     TIMES_SHARD,   /* waits for a lock, by its number */
     TIMES_READY,   /* a worker could run, but others had the core */
-    TIMES_INSIDE,  /* it slept in the midst of a command */
+    TIMES_INSIDE,  /* it slept during a command */
     TIMES_IDLE,    /* it had nothing to do */
     TIMES_SYNC,
     TIMES_SNAPSHOT,

@@ -1,8 +1,9 @@
-/* trace_main.c - kvstash-trace: where a running server's time goes, as histograms in the terminal.
+/* trace_main.c - kvstash-trace: shows where a running server spends its time, as histograms in the
+ * terminal.
  *
  * A program in the kernel (times.bpf.c) counts for some seconds what the server's probes say, and
- * when the scheduler takes cores from its workers and gives them back; then everything is printed
- * once. The server knows nothing of it, and goes on as before when it ends, however it ends.
+ * when the scheduler takes cores from its workers and gives them back; then the tool prints
+ * everything once. The server knows nothing of it, and is not affected, however the tool exits.
  *
  * Process: a tool of its own, with the privilege to load such programs. Fails: says what is missing.
  */
@@ -35,7 +36,7 @@ struct found {
 static struct found found[FOUND_MAX];
 static size_t found_count;
 
-/* ---- what is missing ------------------------------------------------------------------------- */
+/* ---- missing capabilities and kernel features ------------------------------------------------ */
 
 enum { CAP_SYS_ADMIN_BIT = 21, CAP_PERFMON_BIT = 38, CAP_BPF_BIT = 39 };
 
@@ -53,17 +54,18 @@ own_capabilities(void)
     return caps;
 }
 
-/* Since July 2025 Linux takes such probes only from who has CAP_SYS_ADMIN (CVE-2025-38466).
- * Distributions have put that into older versions too: so no version tells, only the attempt. */
+/* Since July 2025 Linux takes such probes only from a process with CAP_SYS_ADMIN (CVE-2025-38466).
+ * Distributions have put that into older versions too, so only an attempt shows whether it
+ * applies. */
 static void
-tell_right(const char *name, const char *what_for)
+print_missing_capability(const char *name, const char *what_for)
 {
     fprintf(stderr, "missing: the capability %s, %s; run it as root\n", name, what_for);
 }
 
-/* Tells everything that is not there; returns whether that was something. */
+/* Prints all that is missing; returns whether anything is. */
 static bool
-tell_missing(void)
+print_missing(void)
 {
     uint64_t caps = own_capabilities();
     bool admin = caps >> CAP_SYS_ADMIN_BIT & 1, missing = false;
@@ -82,11 +84,11 @@ tell_missing(void)
     };
     for (size_t i = 0; i < sizeof rights / sizeof rights[0]; i++)
         if (!admin && !(caps >> rights[i].bit & 1)) {
-            tell_right(rights[i].name, rights[i].what_for);
+            print_missing_capability(rights[i].name, rights[i].what_for);
             missing = true;
         }
     if (missing)
-        tell_right("CAP_SYS_ADMIN",
+        print_missing_capability("CAP_SYS_ADMIN",
             "which Linux requires since July 2025, and which is sufficient on its own");
     for (size_t i = 0; i < sizeof needed / sizeof needed[0]; i++)
         if (access(needed[i].path, F_OK) != 0) {
@@ -96,18 +98,20 @@ tell_missing(void)
     return missing;
 }
 
-/* The kernel has refused a probe: is it for want of a right? */
+/* The kernel has refused a probe. If a capability is the reason, this prints that and returns
+ * true. */
 static bool
-tell_refused(int error)
+explain_refusal(int error)
 {
     bool right = (error == EPERM || error == EACCES) &&
         !(own_capabilities() >> CAP_SYS_ADMIN_BIT & 1);
     if (right)
-        tell_right("CAP_SYS_ADMIN", "which Linux requires for attaching probes since July 2025");
+        print_missing_capability(
+            "CAP_SYS_ADMIN", "which Linux requires for attaching probes since July 2025");
     return right;
 }
 
-/* ---- looking --------------------------------------------------------------------------------- */
+/* ---- tracing --------------------------------------------------------------------------------- */
 
 static int
 say_nothing(enum libbpf_print_level level, const char *format, va_list args)
@@ -118,9 +122,9 @@ say_nothing(enum libbpf_print_level level, const char *format, va_list args)
     return 0;
 }
 
-/* Hangs the program's parts into the server's probes. False: the server has none. */
+/* Attaches the BPF programs to the server's probes. False: the server has none. */
 static bool
-attach(struct bpf_object *o, const char *server)
+attach_probes(struct bpf_object *o, const char *server)
 {
     struct bpf_program *p;
     bpf_object__for_each_program(p, o)
@@ -131,7 +135,7 @@ attach(struct bpf_object *o, const char *server)
             : bpf_program__attach_usdt(p, -1, server, "kvstash", name, NULL);
         if (!l) {
             int error = errno;
-            if (!tell_refused(error))
+            if (!explain_refusal(error))
                 fprintf(stderr, "cannot trace %s: %s%s\n", name, strerror(error),
                     error == ENOENT
                         ? "; was the server built with probes (see the output of configure)?"
@@ -143,7 +147,7 @@ attach(struct bpf_object *o, const char *server)
 }
 
 static void
-read_all(struct bpf_object *o)
+read_histograms(struct bpf_object *o)
 {
     int map = bpf_object__find_map_fd_by_name(o, "all_times");
     struct times_key key, *last = NULL;
@@ -208,9 +212,10 @@ show_head(const char *title, const struct found *f)
     printf("%s: %" PRIu64 ", mean %s, total %s\n", title, f->count, mean, sum);
 }
 
-/* The most frequent ones of a kind, each with its histogram; title has room for what names it. */
+/* Prints the most frequent entries of a kind, each with its histogram. title is a format for the
+ * entry's number. */
 static void
-show(enum times_what what, const char *title, size_t most)
+show_kind(enum times_what what, const char *title, size_t most)
 {
     char line[128];
     for (size_t i = 0; i < found_count && most > 0; i++) {
@@ -252,12 +257,12 @@ show_all(void)
 {
     qsort(found, found_count, sizeof found[0], by_count);
     show_commands();
-    show(TIMES_SHARD, "waits for lock %u", SHARDS_SHOWN);
-    show(TIMES_READY, "worker %u waited for a CPU", SIZE_MAX);
-    show(TIMES_INSIDE, "worker %u slept during a command", SIZE_MAX);
-    show(TIMES_IDLE, "worker %u was idle", SIZE_MAX);
-    show(TIMES_SYNC, "syncs of the append-only file", 1);
-    show(TIMES_SNAPSHOT, "snapshots", 1);
+    show_kind(TIMES_SHARD, "waits for lock %u", SHARDS_SHOWN);
+    show_kind(TIMES_READY, "worker %u waited for a CPU", SIZE_MAX);
+    show_kind(TIMES_INSIDE, "worker %u slept during a command", SIZE_MAX);
+    show_kind(TIMES_IDLE, "worker %u was idle", SIZE_MAX);
+    show_kind(TIMES_SYNC, "syncs of the append-only file", 1);
+    show_kind(TIMES_SNAPSHOT, "snapshots", 1);
 }
 
 /* ---- the tool -------------------------------------------------------------------------------- */
@@ -265,28 +270,28 @@ show_all(void)
 static void
 on_signal(int sig)
 {
-    (void)sig; /* ends the sleep: what was seen is shown */
+    (void)sig; /* ends the sleep, so that the results are printed */
 }
 
 static int
-look(const char *server, unsigned seconds)
+trace_server(const char *server, unsigned seconds)
 {
     size_t bytes = (size_t)(times_program_end - times_program);
     libbpf_set_print(say_nothing);
     struct bpf_object *o = bpf_object__open_mem(times_program, bytes, NULL);
     if (!o || bpf_object__load(o) != 0) {
         int error = errno;
-        if (!tell_missing())
+        if (!print_missing())
             fprintf(stderr, "the kernel rejected the BPF program: %s\n", strerror(error));
         return 1;
     }
-    if (!attach(o, server))
+    if (!attach_probes(o, server))
         return 1;
     signal(SIGINT, on_signal);
     fprintf(stderr, "tracing for %u seconds; press Ctrl-C to stop early and show the results\n",
         seconds);
     sleep(seconds);
-    read_all(o);
+    read_histograms(o);
     bpf_object__close(o);
     show_all();
     return 0;
@@ -310,8 +315,8 @@ main(int argc, char **argv)
     snprintf(server, sizeof server, "/proc/%ld/exe", pid);
     if (access(server, R_OK) != 0) {
         fprintf(stderr, "cannot trace process %ld: %s\n", pid, strerror(errno));
-        tell_missing();
+        print_missing();
         return 1;
     }
-    return look(server, (unsigned)seconds);
+    return trace_server(server, (unsigned)seconds);
 }

@@ -1,4 +1,4 @@
-/* collector.c - libcurl's side of the tracer (see collector.h). */
+/* collector.c - see collector.h. */
 #include "telemetry/tracer/collector.h"
 
 #include <errno.h>
@@ -38,18 +38,18 @@ struct collector {
     size_t answered; /* bytes, heads too */
     char answer[ANSWER_MAX];
     size_t answer_len;
-    uint64_t rejected; /* spans that the log does not know of */
-    int64_t told_ns;   /* when it was told of some; 0: never */
-    bool runs;         /* it is on its way */
-    bool troubled;     /* the log was told */
+    uint64_t rejected; /* spans that are not logged yet */
+    int64_t told_ns;   /* when some were last logged; 0: never */
+    bool runs;         /* a transfer is in progress */
+    bool troubled;     /* a failure was logged */
     int pause_ms;      /* before it is sent again; 0: the last one was taken */
     int64_t again_ns;  /* when */
     struct rand rand;
 };
 
-/* The transfer ends where the collector says too much. */
+/* Counts the bytes of the answer, and stops the transfer if there are too many. */
 static size_t
-hear(char *bytes, size_t size, size_t n, void *arg)
+count_answer(char *bytes, size_t size, size_t n, void *arg)
 {
     struct collector *c = arg;
     (void)bytes;
@@ -58,10 +58,10 @@ hear(char *bytes, size_t size, size_t n, void *arg)
 }
 
 static size_t
-keep(char *bytes, size_t size, size_t n, void *arg)
+append_answer(char *bytes, size_t size, size_t n, void *arg)
 {
     struct collector *c = arg;
-    size_t heard = hear(bytes, size, n, arg);
+    size_t heard = count_answer(bytes, size, n, arg);
     memcpy(c->answer + c->answer_len, bytes, heard);
     c->answer_len += heard;
     return heard;
@@ -83,18 +83,18 @@ collector_open(void)
     libcurl.easy_setopt(c->one, CURLOPT_NOSIGNAL, 1L);
     libcurl.easy_setopt(c->one, CURLOPT_PROTOCOLS_STR, "http,https");
     libcurl.easy_setopt(c->one, CURLOPT_PROXY, "");
-    libcurl.easy_setopt(c->one, CURLOPT_QUICK_EXIT, 1L); /* waits for no name that is looked up */
+    libcurl.easy_setopt(c->one, CURLOPT_QUICK_EXIT, 1L); /* does not wait for a name lookup */
     libcurl.easy_setopt(c->one, CURLOPT_POST, 1L);
-    libcurl.easy_setopt(c->one, CURLOPT_WRITEFUNCTION, keep);
+    libcurl.easy_setopt(c->one, CURLOPT_WRITEFUNCTION, append_answer);
     libcurl.easy_setopt(c->one, CURLOPT_WRITEDATA, c);
-    libcurl.easy_setopt(c->one, CURLOPT_HEADERFUNCTION, hear);
+    libcurl.easy_setopt(c->one, CURLOPT_HEADERFUNCTION, count_answer);
     libcurl.easy_setopt(c->one, CURLOPT_HEADERDATA, c);
     libcurl.easy_setopt(c->one, CURLOPT_ERRORBUFFER, c->error);
     return c;
 }
 
 static void
-stop(struct collector *c)
+stop_transfer(struct collector *c)
 {
     if (c->runs)
         libcurl.multi_remove_handle(c->many, c->one);
@@ -104,7 +104,7 @@ stop(struct collector *c)
 void
 collector_close(struct collector *c)
 {
-    stop(c);
+    stop_transfer(c);
     libcurl.easy_cleanup(c->one);
     libcurl.multi_cleanup(c->many);
     libcurl.slist_free_all(c->headers);
@@ -112,7 +112,7 @@ collector_close(struct collector *c)
     free(c);
 }
 
-/* ---- whom to send to ------------------------------------------------------------------------- */
+/* ---- the destination ------------------------------------------------------------------------- */
 
 static void
 add_header(struct collector *c, const char *text)
@@ -134,7 +134,8 @@ trimmed(const char *text, size_t *n)
     return text;
 }
 
-/* name=value of n bytes. One without a name or value, or with a line end, is none. */
+/* Adds the header for a name=value of n bytes. It ignores a pair without a name or value, or with a
+ * line end. */
 static void
 add_pair(struct collector *c, const char *pair, size_t n)
 {
@@ -171,7 +172,7 @@ collector_aim(struct collector *c, const char *endpoint, const char *headers, in
     snprintf(c->url, sizeof c->url, "%s", url);
     snprintf(c->told_headers, sizeof c->told_headers, "%s", headers);
     c->timeout_ms = timeout_ms;
-    stop(c); /* it is sent again, to the new one */
+    stop_transfer(c); /* it is sent again, to the new one */
     libcurl.slist_free_all(c->headers);
     c->headers = NULL;
     add_header(c, "Content-Type: application/json");
@@ -197,7 +198,7 @@ collector_is_free(const struct collector *c)
 }
 
 static void
-begin(struct collector *c)
+start_transfer(struct collector *c)
 {
     libcurl.easy_setopt(c->one, CURLOPT_POSTFIELDSIZE, (long)c->len);
     libcurl.easy_setopt(c->one, CURLOPT_POSTFIELDS, c->message);
@@ -211,11 +212,11 @@ collector_send(struct collector *c, const char *message, size_t n)
 {
     c->message = message;
     c->len = n;
-    begin(c);
+    start_transfer(c);
 }
 
 static void
-tell(struct collector *c, CURLcode code, long status)
+log_outcome(struct collector *c, CURLcode code, long status)
 {
     if (code == CURLE_OK && status / 100 == 2) {
         if (c->troubled)
@@ -233,14 +234,14 @@ tell(struct collector *c, CURLcode code, long status)
 
 /* Was the answer only too long? Then its status counts all the same. */
 static CURLcode
-without_length(const struct collector *c, CURLcode code, long status)
+ignore_long_answer(const struct collector *c, CURLcode code, long status)
 {
     return code == CURLE_WRITE_ERROR && status >= 200 && c->answered > ANSWER_MAX ? CURLE_OK : code;
 }
 
-/* ---- when it is sent again ------------------------------------------------------------------- */
+/* ---- retries --------------------------------------------------------------------------------- */
 
-/* A date that the collector has sent as seconds since 1970; otherwise: it has sent none. */
+/* The date in a header of the answer, in seconds since 1970; `otherwise` if there is none. */
 static time_t
 date_of(const struct collector *c, const char *header, time_t otherwise)
 {
@@ -251,10 +252,10 @@ date_of(const struct collector *c, const char *header, time_t otherwise)
     return date < 0 ? otherwise : date;
 }
 
-/* Seconds, or a date, which the collector's own clock tells (RFC 9110 10.2.3). 0: it asks for no
- * pause. */
+/* Retry-After has seconds, or a date by the collector's own clock (RFC 9110 10.2.3). 0: it asks for
+ * no pause. */
 static int64_t
-asked_ms(const struct collector *c)
+retry_after_ms(const struct collector *c)
 {
     struct curl_header *h;
     char *end;
@@ -269,7 +270,8 @@ asked_ms(const struct collector *c)
     return 1000 * (seconds < 0 ? 0 : seconds > ASKED_MAX_S ? ASKED_MAX_S : seconds);
 }
 
-/* Servers that lost their collector together do not come back to it together. */
+/* The pause is random, so that servers that lost their collector together do not all retry at
+ * once. */
 static void
 pause_sending(struct collector *c, int64_t least_ms)
 {
@@ -281,7 +283,7 @@ pause_sending(struct collector *c, int64_t least_ms)
     c->again_ns = clock_ns() + ms * MS;
 }
 
-/* ---- what the collector did not take --------------------------------------------------------- */
+/* ---- rejected spans -------------------------------------------------------------------------- */
 
 /* OTLP's partialSuccess; 64-bit numbers are text in its JSON. */
 static uint64_t
@@ -304,16 +306,16 @@ count_rejected(struct collector *c)
     return n > 0 ? (uint64_t)n : 0;
 }
 
-/* The transfer has ended: is the message done with? */
+/* Handles the end of a transfer. True: the message is finished, and is not sent again. */
 static bool
-end(struct collector *c, CURLcode code, struct collector_end *how)
+finish_transfer(struct collector *c, CURLcode code, struct collector_end *how)
 {
     long status = 0;
     libcurl.easy_getinfo(c->one, CURLINFO_RESPONSE_CODE, &status);
-    code = without_length(c, code, status);
-    int64_t least_ms = asked_ms(c);
-    stop(c);
-    tell(c, code, status);
+    code = ignore_long_answer(c, code, status);
+    int64_t least_ms = retry_after_ms(c);
+    stop_transfer(c);
+    log_outcome(c, code, status);
     how->taken = code == CURLE_OK && status / 100 == 2;
     if (code != CURLE_OK || status == 429 || (status >= 502 && status <= 504)) {
         pause_sending(c, code == CURLE_OK ? least_ms : 0);
@@ -331,12 +333,12 @@ collector_wait(struct collector *c, int fd, int timeout_ms, struct collector_end
     struct curl_waitfd other = {.fd = fd, .events = CURL_WAIT_POLLIN};
     int running, left;
     if (c->message && !c->runs && clock_ns() >= c->again_ns)
-        begin(c);
+        start_transfer(c);
     libcurl.multi_perform(c->many, &running);
     libcurl.multi_poll(c->many, &other, 1, timeout_ms, NULL);
     libcurl.multi_perform(c->many, &running);
     for (CURLMsg *m; (m = libcurl.multi_info_read(c->many, &left));)
         if (m->msg == CURLMSG_DONE)
-            return end(c, m->data.result, how);
+            return finish_transfer(c, m->data.result, how);
     return false;
 }

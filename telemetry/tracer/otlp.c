@@ -1,7 +1,7 @@
 /* otlp.c - writing OTLP (see otlp.h).
  *
- * Without printf, which was nine tenths of what a traced request cost the server (measured: 107,000
- * instructions a request, and 13,000 without).
+ * It avoids printf, which was nine tenths of what a traced request cost the server (measured:
+ * 107,000 instructions a request, and 13,000 without).
  */
 #include "telemetry/tracer/otlp.h"
 
@@ -23,7 +23,7 @@ _Static_assert(sizeof phase_names / sizeof phase_names[0] == TRACE_PHASES, "a na
 
 /* ---- pieces ---------------------------------------------------------------------------------- */
 
-/* A text that stands in the program. */
+/* Appends a string literal. */
 #define PUT(out, text) buf_append(out, "" text, sizeof(text) - 1)
 
 static void
@@ -84,7 +84,7 @@ otlp_end(struct buf *out)
 
 /* ---- spans ----------------------------------------------------------------------------------- */
 
-/* What every span begins with; the object stays open. */
+/* Writes the members that every span begins with; the object stays open. */
 static void
 open_span(struct buf *out, const struct traceparent *trace, uint64_t span, uint64_t parent,
     const char *name, unsigned kind, uint64_t begin_ns, uint64_t ns)
@@ -112,9 +112,9 @@ open_span(struct buf *out, const struct traceparent *trace, uint64_t span, uint6
     PUT(out, "\"");
 }
 
-/* Children need ids of their own; that they can be reckoned saves room in the ring. */
+/* Child spans need ids of their own. Computing them saves room in the ring. */
 static uint64_t
-child_of(uint64_t span, unsigned number)
+child_span_id(uint64_t span, unsigned number)
 {
     return (span ^ (number + 1) * 0x9E3779B97F4A7C15u) | 1;
 }
@@ -123,11 +123,11 @@ static void
 put_phases(struct buf *out, const struct trace_record_sh *r)
 {
     for (unsigned p = 0; p < TRACE_PHASES; p++) {
-        uint64_t parent = p > TRACE_EXECUTE ? child_of(r->span, TRACE_EXECUTE) : r->span;
+        uint64_t parent = p > TRACE_EXECUTE ? child_span_id(r->span, TRACE_EXECUTE) : r->span;
         if (r->phase[p].ns == 0)
             continue;
         PUT(out, ",");
-        open_span(out, &r->trace, child_of(r->span, p), parent, phase_names[p], KIND_INTERNAL,
+        open_span(out, &r->trace, child_span_id(r->span, p), parent, phase_names[p], KIND_INTERNAL,
             r->begin_ns + r->phase[p].from_ns, r->phase[p].ns);
         PUT(out, "}");
     }
@@ -174,7 +174,7 @@ otlp_add(struct buf *out, const struct trace_record_sh *r, bool first)
     if (!first)
         PUT(out, ",");
     if (r->persisted) {
-        open_span(out, &r->trace, child_of(r->trace.span, TRACE_PHASES), r->trace.span, "sync",
+        open_span(out, &r->trace, child_span_id(r->trace.span, TRACE_PHASES), r->trace.span, "sync",
             KIND_INTERNAL, r->begin_ns, r->ns);
         PUT(out, "}");
         return;

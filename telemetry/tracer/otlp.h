@@ -1,4 +1,4 @@
-/* otlp.h - traced requests as OpenTelemetry's collectors read them: OTLP in its JSON encoding.
+/* otlp.h - encodes traced requests for OpenTelemetry's collectors: OTLP in its JSON encoding.
  *
  * The messages are ExportTraceServiceRequest and what is in it, of opentelemetry-proto's trace.proto
  * (opentelemetry.io/docs/specs/otlp, JSON Protobuf Encoding: ids in hexadecimal digits, 64-bit
@@ -15,7 +15,7 @@
 #include "lib/base/buf.h"
 #include "runtime/observe/trace_ring.h"
 
-/* Begins a message: who tells. */
+/* Begins a message, and names its sender. */
 void otlp_begin(struct buf *out, const char *service, const char *instance);
 /* Adds a request; first: it is the message's first one. */
 void otlp_add(struct buf *out, const struct trace_record_sh *r, bool first);

@@ -1,11 +1,11 @@
-/* tracer_main.c - the tracer's process tells an OpenTelemetry collector which requests were traced.
+/* tracer_main.c - the tracer's process, which sends traced requests to an OpenTelemetry collector.
  *
- * While the collector has no message in hand, the workers' rings are emptied into the next one, a
- * bounded number of requests; while it has, they fill, and what finds them full is counted by its
- * worker. So a collector that is slow or gone costs memory of a fixed size, and no client anything.
+ * While no message is in progress, the tracer moves a bounded number of requests from the workers'
+ * rings into the next one. Otherwise the rings fill, and a worker counts the requests that find its
+ * ring full. So a slow or absent collector costs memory of a fixed size, and delays no client.
  *
  * Process: tracer, one, if otel-traces-exporter is otlp. Locks: CONFIG, to read texts. Crash: the
- * message in hand is lost; the rings stay, and the successor goes on with them.
+ * current message is lost; the rings stay, and the successor continues with them.
  */
 #include <stdlib.h>
 #include <unistd.h>
@@ -18,11 +18,11 @@
 #include "telemetry/tracer/collector.h"
 #include "telemetry/tracer/otlp.h"
 
-#define MESSAGE_MS 200 /* from one message to the next: so there is an end to what traces cost */
+#define MESSAGE_MS 200 /* between two messages, which bounds the cost of traces */
 #define TOLD_MS 60000
 #define MS 1000000LL
 #define REQUESTS_MAX 512u     /* of one message */
-#define CHANCE_A_SECOND 1000u /* requests that chance chooses, whatever its share */
+#define CHANCE_A_SECOND 1000u /* the most sampled requests, whatever the configured share */
 #define KEPT_BYTES (1u << 20) /* of the message's buffer, between two */
 #define ALWAYS (1ull << 32)
 
@@ -34,9 +34,9 @@ struct tracer {
     uint64_t config_seen; /* generation of the parameters */
     uint64_t chance;      /* otel-traces-sampler-arg in 2^-32 */
     uint64_t dropped;     /* by workers, as counted last */
-    uint64_t untold;      /* of these; the log does not know yet */
+    uint64_t untold;      /* of these, not logged yet */
     int64_t sent_ns;      /* when the last message was begun */
-    int64_t told_ns;      /* when the log was told of dropped ones */
+    int64_t told_ns;      /* when dropped ones were last logged */
     char service[PARAM_TEXT_MAX];
 };
 
@@ -65,8 +65,9 @@ read_parameters(struct tracer *t)
     t->chance = (uint64_t)(strtod(chance, NULL) * (double)ALWAYS);
 }
 
-/* The share that workers draw by: the parameter's, or less where that would be more than what is
- * sent. So those that are sent are spread evenly over time, and the others are not even measured. */
+/* Sets the share of requests that workers sample: the parameter's, or less if that would be more
+ * than the tracer sends. So the sent requests are spread evenly over time, and the others are not
+ * even measured. */
 static void
 set_chance(struct tracer *t)
 {
@@ -82,7 +83,7 @@ set_chance(struct tracer *t)
 /* ---- messages -------------------------------------------------------------------------------- */
 
 static void
-add(struct tracer *t, const struct trace_record_sh *r)
+add_request(struct tracer *t, const struct trace_record_sh *r)
 {
     otlp_add(&t->message, r, t->requests++ == 0);
     if (!r->persisted && r->command != TRACE_NO_COMMAND)
@@ -91,7 +92,7 @@ add(struct tracer *t, const struct trace_record_sh *r)
 
 /* Takes from each worker in turn, so that none is forgotten. */
 static void
-gather(struct tracer *t)
+send_next_message(struct tracer *t)
 {
     const struct control_sh *c = t->engine.control;
     struct trace_record_sh r;
@@ -104,7 +105,7 @@ gather(struct tracer *t)
         before = t->requests;
         for (unsigned w = 0; w < c->workers && t->requests < REQUESTS_MAX; w++)
             if (trace_ring_take(trace_ring_of(c, w), &r))
-                add(t, &r);
+                add_request(t, &r);
     } while (t->requests > before);
     otlp_end(&t->message);
     if (t->requests > 0 && !buf_failed(&t->message))
@@ -122,7 +123,7 @@ dropped_by_workers(const struct tracer *t)
     return dropped;
 }
 
-/* Counts what workers have dropped since, and tells the log now and then. */
+/* Counts what workers have dropped since the last call, and logs that at most once a minute. */
 static void
 count_dropped(struct tracer *t)
 {
@@ -147,7 +148,7 @@ count_sent(struct tracer *t, const struct collector_end *how)
     atomic_fetch_add(&tracing_of(t)->rejected, (uint32_t)(n < most ? n : most));
 }
 
-/* For how long nothing is due but what the collector says. */
+/* How long the tracer may wait for the collector before the next message is due. */
 static int
 until_next_ms(const struct tracer *t)
 {
@@ -156,14 +157,14 @@ until_next_ms(const struct tracer *t)
 }
 
 static void
-turn(struct tracer *t, const struct heritage *h)
+tracer_turn(struct tracer *t, const struct heritage *h)
 {
     struct shm_slot_sh *slot = &h->region->slots[t->engine.slot];
     struct collector_end how;
     read_parameters(t);
     set_chance(t);
     if (collector_is_free(t->collector) && clock_ns() - t->sent_ns >= MESSAGE_MS * MS)
-        gather(t);
+        send_next_message(t);
     if (collector_wait(t->collector, h->orders, until_next_ms(t), &how))
         count_sent(t, &how);
     count_dropped(t);
@@ -188,7 +189,7 @@ tracer_main(const struct heritage *h, unsigned slot)
     t.dropped = dropped_by_workers(&t);
     process_up(h, slot);
     while (process_orders(h) == PROCESS_GO_ON)
-        turn(&t, h);
+        tracer_turn(&t, h);
     collector_close(t.collector);
     buf_destroy(&t.message);
     engine_close(&t.engine);
