@@ -1,4 +1,4 @@
-/* admission.c - see admission.h. */
+/* admission.c - counts clients against maxclients (see admission.h). */
 #include "worker/admission.h"
 
 #include "lib/base/forwarded.h"
@@ -9,7 +9,7 @@
 #include "runtime/server/control.h"
 
 static struct control_slot_sh *
-own_numbers(const struct engine *e)
+own_counters(const struct engine *e)
 {
     return &e->control->slot[e->slot];
 }
@@ -45,7 +45,7 @@ admission_reserved(const struct engine *e, const struct heritage *h)
     return has_way ? (uint64_t)config_number(e, PARAM_MAXCLIENTS_RESERVED) : 0;
 }
 
-/* With the connections whose admission is being decided, the caller's among them. */
+/* The count includes connections whose admission is being decided, such as the caller's. */
 static int64_t
 ordinary_in_table(void)
 {
@@ -61,8 +61,8 @@ ordinary_in_table(void)
     return n;
 }
 
-/* `clients`: the sum of the workers' counts. It misses clients that are moving, and a reserved
- * place that an application gets is lost for long. So the table decides about the last places. */
+/* `clients`: the sum of the workers' counts. It misses clients that are moving, and an ordinary
+ * client may keep a reserved place for long. So the table decides about the last places. */
 static bool
 has_ordinary_place(
     const struct engine *e, const struct heritage *h, uint64_t clients, int64_t places)
@@ -73,14 +73,14 @@ has_ordinary_place(
     if (ordinary > places)
         return false;
     for (unsigned i = 0; i < heritage_workers(h); i++)
-        unseen += handed_waiting(h, i) + 1; /* one may be in that worker's hands */
+        unseen += handed_waiting(h, i) + 1; /* that worker may be holding one */
     return ordinary + unseen <= places || ordinary_in_table() <= places;
 }
 
 bool
 admission_enter(struct engine *e, const struct heritage *h, bool has_priority)
 {
-    struct control_slot_sh *own = own_numbers(e);
+    struct control_slot_sh *own = own_counters(e);
     int64_t limit = config_number(e, PARAM_MAXCLIENTS);
     int64_t reserved = has_priority ? 0 : (int64_t)admission_reserved(e, h);
     uint64_t all = 0;
@@ -108,7 +108,7 @@ admission_give_priority(struct engine *e, struct session *s)
 void
 admission_leave(struct engine *e, bool had_priority)
 {
-    struct control_slot_sh *own = own_numbers(e);
+    struct control_slot_sh *own = own_counters(e);
     if (had_priority)
         control_gauge_add(&e->control->priority.clients[e->slot], -1);
     atomic_store(&own->clients, atomic_load(&own->clients) - 1);

@@ -1,4 +1,4 @@
-/* admission.h - is there a place for a new client? maxclients and maxclients-reserved.
+/* admission.h - admits or refuses a new client, by maxclients and maxclients-reserved.
  *
  * All clients together have maxclients places. Those without priority have maxclients-reserved
  * fewer. A client gets its priority when it connects, and keeps it through a change of the

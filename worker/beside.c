@@ -1,4 +1,4 @@
-/* beside.c - see beside.h. */
+/* beside.c - runs the event loop from within a slow script (see beside.h). */
 #include "worker/beside.h"
 
 #include "runtime/connections/conn_table.h"
@@ -17,11 +17,11 @@ answer_others(void *arg)
     exec_ahead_forget(&w->engine); /* clients of the script's batch may leave, and others arrive */
     ev_run(w->loop, EVRUN_NOWAIT);
     if (w->draining)
-        ev_break(w->loop, EVBREAK_ALL); /* the inner loop has taken it for its own */
+        ev_break(w->loop, EVBREAK_ALL); /* the inner loop has consumed the break */
     w->running = own;
     request_take_up(&w->engine, &request);
     conn_mark = mark;
-    if (mark.out) /* others may have been closed in the midst of theirs */
+    if (mark.out) /* the inner loop may have reset it */
         atomic_store(&w->shared->running, mark.fd + 1);
     w->script = NULL;
     return !w->draining;

@@ -1,10 +1,11 @@
-/* beside.h - clients that are answered in the midst of a script that runs for long.
+/* beside.h - answers a worker's other clients while a slow script runs.
  *
- * The worker's loop is run once more inside the script (libev allows that): sockets are read and requests
- * run as ever (turn.h), only that exec refuses nearly all of them (exec/exec_beside.h). What needs the
- * region waits for the script's end: mail, timers of clients that wait for data, regular work. So does
- * the closing of a connection, whose client is cut off at once all the same. A connection that comes from
- * another worker is taken and answered: its session is made anew without a transaction (takeover.c).
+ * The script runs the worker's event loop again from within, which libev allows. The worker reads
+ * sockets and runs requests as usual (turn.h), but exec refuses nearly all of them
+ * (exec/exec_beside.h). Work that needs the region waits until the script ends: mail, timers of
+ * blocked clients, and regular work. So does closing a connection, but its client is cut off at
+ * once. The worker also answers a connection that comes from another worker: it restores that
+ * session without a transaction (takeover.c).
  *
  * Process: worker. Locks: the script's are held. Crash: as conn.h.
  */
@@ -13,9 +14,9 @@
 
 #include "worker/conn.h"
 
-/* Lets the engine use it. */
+/* Installs the hook that a slow script calls. */
 void beside_start(struct worker *w);
-/* Does a script run that others are answered beside? */
+/* Is the worker answering other clients from within a script? */
 static inline bool
 beside_runs(const struct worker *w)
 {

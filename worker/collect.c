@@ -1,4 +1,4 @@
-/* collect.c - see collect.h. */
+/* collect.c - computes the pause between two turns (see collect.h). */
 #include "worker/collect.h"
 
 #include <sys/param.h>

@@ -1,4 +1,5 @@
-/* collect.h - when a worker pauses between two turns, to read several requests at once.
+/* collect.h - decides how long a worker pauses between two turns, to read several requests at once
+ * (request-batch-delay).
  *
  * Many clients that each send single requests wake the worker for nearly every one. A short pause
  * lets requests accumulate, so that they share the wake-up and the system calls. But it would slow
@@ -16,8 +17,8 @@
 
 /* Zero at first. */
 struct collect {
-    double most_s;    /* the caller's: the longest pause (request-batch-delay) */
-    double pause_s;   /* the verdict of the last window of reads; 0: none */
+    double most_s;    /* the caller sets it: the longest pause */
+    double pause_s;   /* decided by the last window of reads; 0: none */
     double since_s;   /* start of this window, */
     double allowed_s; /* the pause that all its clients allow, */
     unsigned reads;   /* and their number */

@@ -1,7 +1,6 @@
-/* disconnect.c - see disconnect.h.
+/* disconnect.c - writes the log lines about disconnected clients (see disconnect.h).
  *
- * The text says all that a person needs; the same facts stand as fields in the forms of the log
- * that have them.
+ * The text has all that a person needs. Log formats with fields also get the same facts as fields.
  */
 #include "worker/disconnect.h"
 
@@ -15,15 +14,15 @@
 #include "lib/base/printable.h"
 #include "worker/memory.h"
 
-#define SENT_SHOWN 64u /* bytes of what it sent */
+#define SENT_SHOWN 64u /* bytes of its input that a line shows */
 #define S 1000         /* in ms */
 
 static const struct kind {
     enum log_level level;
     unsigned lines; /* in a period */
     int64_t period_ms;
-    const char *before, *behind; /* of the client, in the line */
-    const char *rest;            /* what became of those that were only counted */
+    const char *before, *behind; /* the text around the client's description */
+    const char *rest;            /* the text for the count of suppressed lines */
 } kinds[DISCONNECT_KINDS] = {
     [DISCONNECT_OUTPUT] = {LOG_LEVEL_WARNING, 5, S, "Client ",
         " scheduled to be closed ASAP for overcoming of output buffer limits",
@@ -59,10 +58,11 @@ static const struct kind {
         "were refused because of protected mode"},
 };
 
-/* Is a line of this kind to be written now? Otherwise it is counted, if the level wants it at all.
+/* May the worker write a line of this kind now? If not, it counts the line, unless the log level
+ * excludes it.
  */
 static bool
-may_tell(struct worker *w, enum disconnect_kind kind)
+may_log(struct worker *w, enum disconnect_kind kind)
 {
     const struct kind *k = &kinds[kind];
     return log_wants(k->level) &&
@@ -71,7 +71,7 @@ may_tell(struct worker *w, enum disconnect_kind kind)
 
 /* ---- lines about clients --------------------------------------------------------------------- */
 
-/* A client as others see it now. */
+/* Returns the client as other workers see it now. */
 static struct client_view
 view_of(struct conn *c)
 {
@@ -92,14 +92,14 @@ put_client(struct log_record *r, const struct client_view *v)
         log_put_said(r, "name", "%s", v->copy.name);
 }
 
-/* What a line says behind the client, and the numbers in it. */
+/* The text that follows the client in a line, and the numbers in it. */
 struct reason {
     char text[512];
     uint64_t size, limit; /* 0: there is none */
 };
 
 static void
-tell_view(const struct worker *w, enum disconnect_kind kind, const struct client_view *v,
+log_view(const struct worker *w, enum disconnect_kind kind, const struct client_view *v,
     const struct reason *why)
 {
     const struct kind *k = &kinds[kind];
@@ -119,13 +119,13 @@ tell_view(const struct worker *w, enum disconnect_kind kind, const struct client
 }
 
 static void
-tell(struct conn *c, enum disconnect_kind kind, const struct reason *why)
+log_disconnect(struct conn *c, enum disconnect_kind kind, const struct reason *why)
 {
     struct client_view v = view_of(c);
-    tell_view(c->worker, kind, &v, why);
+    log_view(c->worker, kind, &v, why);
 }
 
-/* The beginning of what it sent, without what may be a password. */
+/* Writes the beginning of the client's input, without what may be a password. */
 static void
 sent_text(const struct conn *c, char text[4 * SENT_SHOWN + 32])
 {
@@ -150,7 +150,7 @@ disconnect_output(struct conn *c, uint64_t bytes, const struct config_output_lim
 {
     struct reason why = {.size = bytes, .limit = soft ? l->soft : l->hard};
     char lasting[32] = "";
-    if (!may_tell(c->worker, DISCONNECT_OUTPUT))
+    if (!may_log(c->worker, DISCONNECT_OUTPUT))
         return;
     if (soft)
         snprintf(lasting, sizeof lasting, " for %lu s", (unsigned long)l->soft_s);
@@ -158,19 +158,19 @@ disconnect_output(struct conn *c, uint64_t bytes, const struct config_output_lim
         ": it has not read %lu bytes, and client-output-buffer-limit %s allows %lu%s",
         (unsigned long)bytes, session_listens(&c->session) ? "pubsub" : "normal",
         (unsigned long)why.limit, lasting);
-    tell(c, DISCONNECT_OUTPUT, &why);
+    log_disconnect(c, DISCONNECT_OUTPUT, &why);
 }
 
 void
 disconnect_before_login(struct conn *c, uint64_t bytes)
 {
     struct reason why = {.size = bytes, .limit = c->login_limit};
-    if (!may_tell(c->worker, DISCONNECT_OUTPUT))
+    if (!may_log(c->worker, DISCONNECT_OUTPUT))
         return;
     snprintf(why.text, sizeof why.text,
         ": it has not logged in, and has not read %lu bytes of replies; give it the password",
         (unsigned long)bytes);
-    tell(c, DISCONNECT_OUTPUT, &why);
+    log_disconnect(c, DISCONNECT_OUTPUT, &why);
 }
 
 void
@@ -179,40 +179,40 @@ disconnect_query(struct conn *c)
     struct reason why = {.size = buf_pending(&c->in) + c->parser.wanted,
         .limit = (uint64_t)config_number(&c->worker->engine, PARAM_CLIENT_QUERY_BUFFER_LIMIT)};
     char sent[4 * SENT_SHOWN + 32];
-    if (!may_tell(c->worker, DISCONNECT_QUERY))
+    if (!may_log(c->worker, DISCONNECT_QUERY))
         return;
     sent_text(c, sent);
     snprintf(why.text, sizeof why.text,
         " (qbuf initial bytes: \"%s\"): a request of at least %lu bytes, and "
         "client-query-buffer-limit allows %lu",
         sent, (unsigned long)why.size, (unsigned long)why.limit);
-    tell(c, DISCONNECT_QUERY, &why);
+    log_disconnect(c, DISCONNECT_QUERY, &why);
 }
 
 void
 disconnect_memory(struct conn *c, uint64_t bytes)
 {
     struct reason why = {.size = bytes, .limit = memory_client_limit(c->worker, c->session.flags)};
-    if (!may_tell(c->worker, DISCONNECT_MEMORY))
+    if (!may_log(c->worker, DISCONNECT_MEMORY))
         return;
     snprintf(why.text, sizeof why.text,
         ": its buffers use %lu bytes, and the limit for all clients is %lu (maxmemory-clients, or "
         "available memory)",
         (unsigned long)bytes, (unsigned long)why.limit);
-    tell(c, DISCONNECT_MEMORY, &why);
+    log_disconnect(c, DISCONNECT_MEMORY, &why);
 }
 
 void
 disconnect_largest(struct worker *w, const struct client_view *v, uint64_t all, uint64_t limit)
 {
     struct reason why = {.size = all, .limit = limit};
-    if (!may_tell(w, DISCONNECT_MEMORY))
+    if (!may_log(w, DISCONNECT_MEMORY))
         return;
     snprintf(why.text, sizeof why.text,
         ": it is the largest; the buffers of all clients use %lu bytes, and the limit is %lu "
         "(maxmemory-clients, or available memory)",
         (unsigned long)all, (unsigned long)limit);
-    tell_view(w, DISCONNECT_MEMORY, v, &why);
+    log_view(w, DISCONNECT_MEMORY, v, &why);
 }
 
 void
@@ -221,32 +221,32 @@ disconnect_protocol(struct conn *c, const char *error)
     static const char prefix[] = "Protocol error: ";
     struct reason why = {.size = 0};
     char sent[4 * SENT_SHOWN + 32], shown[64];
-    if (!may_tell(c->worker, DISCONNECT_PROTOCOL))
+    if (!may_log(c->worker, DISCONNECT_PROTOCOL))
         return;
     sent_text(c, sent);
     error += strncmp(error, prefix, strlen(prefix)) == 0 ? strlen(prefix) : 0;
-    printable(shown, sizeof shown, error, strlen(error)); /* it may repeat a byte of the client's */
+    printable(shown, sizeof shown, error, strlen(error)); /* it may quote the client */
     snprintf(
         why.text, sizeof why.text, ": %s. Query buffer during protocol error: '%s'", shown, sent);
-    tell(c, DISCONNECT_PROTOCOL, &why);
+    log_disconnect(c, DISCONNECT_PROTOCOL, &why);
 }
 
 void
 disconnect_idle(struct conn *c, int64_t silent_s, int64_t timeout_s)
 {
     struct reason why = {.size = (uint64_t)silent_s, .limit = (uint64_t)timeout_s};
-    if (!may_tell(c->worker, DISCONNECT_IDLE))
+    if (!may_log(c->worker, DISCONNECT_IDLE))
         return;
     snprintf(why.text, sizeof why.text, ": idle for %ld s, and timeout allows %ld", (long)silent_s,
         (long)timeout_s);
-    tell(c, DISCONNECT_IDLE, &why);
+    log_disconnect(c, DISCONNECT_IDLE, &why);
 }
 
 void
 disconnect_short(struct conn *c)
 {
-    if (may_tell(c->worker, DISCONNECT_SHORT))
-        tell(c, DISCONNECT_SHORT, &(struct reason){.size = 0});
+    if (may_log(c->worker, DISCONNECT_SHORT))
+        log_disconnect(c, DISCONNECT_SHORT, &(struct reason){.size = 0});
 }
 
 void
@@ -257,21 +257,21 @@ disconnect_asked(struct conn *c)
         [SESSION_END_USER] = DISCONNECT_USER,
         [SESSION_END_BEHIND] = DISCONNECT_OUTPUT};
     struct reason why = {.size = 0};
-    if (c->session.end == SESSION_END_TOLD || !may_tell(c->worker, ends[c->session.end]))
+    if (c->session.end == SESSION_END_TOLD || !may_log(c->worker, ends[c->session.end]))
         return;
     if (c->session.end == SESSION_END_BEHIND)
         snprintf(why.text, sizeof why.text, ": it read MONITOR output too slowly");
-    tell(c, ends[c->session.end], &why);
+    log_disconnect(c, ends[c->session.end], &why);
 }
 
-/* ---- lines about those who have not got in --------------------------------------------------- */
+/* ---- lines about refused clients ---- */
 
 void
 disconnect_tls(struct conn *c, const char *why)
 {
     const struct kind *k = &kinds[DISCONNECT_TLS];
     struct log_record r;
-    if (!may_tell(c->worker, DISCONNECT_TLS))
+    if (!may_log(c->worker, DISCONNECT_TLS))
         return;
     log_begin(&r, k->level, "%s%s", k->before, why);
     log_put(&r, "addr", "%s", c->session.peer);
@@ -284,7 +284,7 @@ disconnect_too_many(struct worker *w, const char *address, uint64_t reserved)
     const struct kind *k = &kinds[DISCONNECT_TOO_MANY];
     int64_t limit = config_number(&w->engine, PARAM_MAXCLIENTS);
     struct log_record r;
-    if (!may_tell(w, DISCONNECT_TOO_MANY))
+    if (!may_log(w, DISCONNECT_TOO_MANY))
         return;
     char kept[64] = "";
     if (reserved > 0)
@@ -303,7 +303,7 @@ disconnect_protected(struct worker *w, const char *address)
 {
     const struct kind *k = &kinds[DISCONNECT_PROTECTED];
     struct log_record r;
-    if (!may_tell(w, DISCONNECT_PROTECTED))
+    if (!may_log(w, DISCONNECT_PROTECTED))
         return;
     log_begin(&r, k->level,
         "%s%s: protected mode; the server has no password, so it serves only clients on its own "
@@ -314,7 +314,7 @@ disconnect_protected(struct worker *w, const char *address)
     log_end(&r);
 }
 
-/* ---- the rest -------------------------------------------------------------------------------- */
+/* ---- suppressed lines ---- */
 
 void
 disconnect_cron(struct worker *w)

@@ -1,16 +1,17 @@
-/* disconnect.h - whom the server disconnects, or does not let in, stands in the log: address,
- * reason, size and limit.
+/* disconnect.h - logs the clients that the server disconnects or refuses, with address, reason,
+ * size and limit.
  *
- * The lines have the words and the levels of redis-server's, by which people search; what it does
- * not log at all is told here too. Of each kind a worker writes some lines in a period, counts the
- * others, and tells the count when the period is over. What clients chose (names, what they sent)
- * is escaped.
+ * The lines have the words and levels of redis-server's, because people search for those. The
+ * module also logs cases that redis-server does not. For each kind a worker writes a few lines in a
+ * period, counts the others, and logs the count when the period ends. It escapes text that clients
+ * chose: names, and what they sent.
  *
- * Each of the first functions is called once, before conn_close. What the client ends itself is not
- * told, and CLIENT KILL is told by who says it (observe/admin_log.h).
+ * Call one of the functions that take a connection once, before conn_close. A client that
+ * disconnects by itself is not logged; the process that runs CLIENT KILL logs that
+ * (observe/admin_log.h).
  *
- * Process: worker. Locks: none, and none may be held: it is a system call. Fails: without memory
- * the line lacks the client.
+ * Process: worker. Locks: none, and the caller may hold none, because logging is a system call.
+ * Fails: without memory the line lacks the client.
  */
 #ifndef KVSTASH_WORKER_DISCONNECT_H
 #define KVSTASH_WORKER_DISCONNECT_H
@@ -19,17 +20,17 @@
 #include "runtime/config/config.h"
 #include "worker/conn.h"
 
-/* It did not read so many bytes, which the limit does not allow (at all, or if soft for so long).
+/* The client has left `bytes` unread, which exceeds the hard limit, or the soft one for too long.
  */
 void disconnect_output(
     struct conn *c, uint64_t bytes, const struct config_output_limit *l, bool soft);
-/* It has not logged in, and did not read so many bytes, which is more than conn.login_limit. */
+/* The client has not logged in, and has left more than conn.login_limit bytes unread. */
 void disconnect_before_login(struct conn *c, uint64_t bytes);
 /* Its unfinished request is longer than client-query-buffer-limit. */
 void disconnect_query(struct conn *c);
-/* Its own buffers are larger than all clients' may be. */
+/* Its buffers alone exceed the limit for all clients. */
 void disconnect_memory(struct conn *c, uint64_t bytes);
-/* What it sent is no request; `in` begins with it. */
+/* It sent something that is not a request; `in` begins with that. */
 void disconnect_protocol(struct conn *c, const char *error);
 /* It was silent for longer than `timeout`. */
 void disconnect_idle(struct conn *c, int64_t silent_s, int64_t timeout_s);
@@ -38,17 +39,17 @@ void disconnect_short(struct conn *c);
 /* SESSION_CLOSE_NOW was set, for the reason in session.end. */
 void disconnect_asked(struct conn *c);
 
-/* One of the largest is closed, since all clients' buffers take `all` bytes. */
+/* The worker closes one of the largest clients, because all clients' buffers take `all` bytes. */
 void disconnect_largest(
     struct worker *w, const struct client_view *v, uint64_t all, uint64_t limit);
-/* No TLS with it. */
+/* TLS failed on the connection. */
 void disconnect_tls(struct conn *c, const char *why);
-/* There are maxclients clients already, but for `reserved` places that this one may not use. */
+/* maxclients is reached, apart from `reserved` places that this client may not use. */
 void disconnect_too_many(struct worker *w, const char *address, uint64_t reserved);
-/* protected-mode does not let it in. */
+/* protected-mode refuses the client. */
 void disconnect_protected(struct worker *w, const char *address);
 
-/* Tells what was only counted. From the worker's regular work. */
+/* Logs the counts of suppressed lines. Regular work. */
 void disconnect_cron(struct worker *w);
 
 #endif

@@ -1,4 +1,4 @@
-/* early.c - see early.h. */
+/* early.c - sends a reply from the region (see early.h). */
 #include "worker/early.h"
 
 #include <linux/sock_diag.h>
@@ -10,19 +10,19 @@
 #include "runtime/value/type_string.h"
 #include "worker/beside.h"
 
-/* Of 8 KiB, so 4 MiB: sockets have no more room, unless the system was told otherwise. */
+/* Parts have 8 KiB, which makes 4 MiB. With the default settings a socket holds no more. */
 #define PARTS_MAX 514u
 /* The kernel counts its own records of the bytes, too. */
 #define SPARE_PART 16u
 
-/* Sessions whose replies stand in an order with other messages, or do not leave as they are. */
+/* The replies of these sessions are ordered with other messages, or are not sent unchanged. */
 #define WRITES_ONLY                                                                                \
     (SESSION_REPLY_OFF | SESSION_REPLY_SKIP | SESSION_UNIX | SESSION_TLS | SESSION_TRACKING |      \
         SESSION_HEARS | SESSION_CLOSE_NOW)
 
-/* Has all left that stands before the mark, and may this reply follow? */
+/* Is everything before the mark sent, and may this reply follow now? */
 static bool
-may_leave(const struct worker *w, const struct conn *c, const struct buf *out, size_t mark)
+may_send_early(const struct worker *w, const struct conn *c, const struct buf *out, size_t mark)
 {
     const struct shm_tx *tx = &w->engine.tx;
     return c && out == &c->out && conn_mark.out == out && out->off + c->early == mark &&
@@ -33,7 +33,7 @@ may_leave(const struct worker *w, const struct conn *c, const struct buf *out, s
 }
 
 static bool
-has_room(int fd, size_t bytes)
+socket_has_room(int fd, size_t bytes)
 {
     uint32_t is[SK_MEMINFO_VARS];
     socklen_t len = sizeof is;
@@ -41,9 +41,10 @@ has_room(int fd, size_t bytes)
         is[SK_MEMINFO_WMEM_QUEUED] + bytes + bytes / SPARE_PART <= is[SK_MEMINFO_SNDBUF];
 }
 
-/* The reply in parts: what was written around the value, and the value. Returns how many; 0: too many. */
+/* Lists the reply's parts: the value, and the text around it. Returns their number, or 0 if there
+ * are too many. */
 static unsigned
-gather(
+gather_reply_parts(
     struct iovec part[PARTS_MAX], const struct buf *out, size_t mark, const struct string_view *v)
 {
     unsigned n = 1;
@@ -62,14 +63,14 @@ gather(
     return n;
 }
 
-/* How far the connection is before this reply, and where it will be behind it. */
+/* Notes the connection's position before this reply, and after it. */
 static void
-note(const struct conn *c, size_t bytes)
+note_reply_end(const struct conn *c, size_t bytes)
 {
     struct conn_slot_sh *s = c->worker->shared;
     uint32_t made = c->went + (uint32_t)c->early;
     atomic_store_explicit(&c->record->place, (uint64_t)made << 32 | c->done, memory_order_release);
-    SHM_POINT(); /* from here on it needs no note of the reply before this one */
+    SHM_POINT(); /* the previous reply's note is now obsolete */
     atomic_store_explicit(&s->early_of, 0, memory_order_release);
     SHM_POINT();
     atomic_store_explicit(
@@ -85,12 +86,12 @@ send_early(void *arg, const struct buf *out, size_t mark, const struct string_vi
     struct worker *w = arg;
     struct conn *c = w->running;
     struct iovec part[PARTS_MAX];
-    if (!may_leave(w, c, out, mark) || !has_room(c->session.fd, out->len - mark))
+    if (!may_send_early(w, c, out, mark) || !socket_has_room(c->session.fd, out->len - mark))
         return 0;
-    struct msghdr m = {.msg_iov = part, .msg_iovlen = gather(part, out, mark, v)};
+    struct msghdr m = {.msg_iov = part, .msg_iovlen = gather_reply_parts(part, out, mark, v)};
     if (m.msg_iovlen == 0)
         return 0;
-    note(c, out->len - mark);
+    note_reply_end(c, out->len - mark);
     ssize_t sent = sendmsg(c->session.fd, &m, MSG_DONTWAIT | MSG_NOSIGNAL);
     SHM_POINT();
     if (sent <= 0)

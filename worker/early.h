@@ -1,31 +1,32 @@
-/* early.h - a large value leaves while its command runs, from where it lies in the region.
+/* early.h - sends a large value straight from the region while its command runs, to save a copy.
  *
- * Other replies are written into the connection's buffer, and leave at the end of the turn. For a
- * value of a megabyte this copy takes half of the time. So GET leaves the value's place in the buffer
- * empty, and this module sends the reply from the region, while GET holds the lock of the value's shard:
+ * The worker writes other replies into the connection's buffer, and sends them at the end of the
+ * turn. For a value of a megabyte this copy takes half of the time. So GET leaves the value's place
+ * in the buffer empty, and this module sends the reply from the region while GET holds the lock of
+ * the value's shard:
  *
- *     out   | header | (not written) | CR LF |     the first conn->early bytes have left
+ *     out   | header | (not written) | CR LF |     the first conn->early bytes are sent
  *
- * Everybody else sees a buffer with a reply in it, up to the next flush (conn.c), which drops the
- * bytes that have left. What the socket has not taken GET copies to its place in the buffer.
+ * All other code sees a buffer with a reply in it, until the next flush (conn.c) drops the sent
+ * bytes. GET copies the part that the socket did not accept to its place in the buffer.
  *
- * The reply is copied as ever if the socket has no room for all of it, because the client is slow to
- * read or far away; if other processes wait for the lock; or if the reply may not leave yet.
- * The client may have a reply that leaves so a moment before INFO counts it.
+ * The reply is copied as usual if the socket has no room for all of it, because the client reads
+ * slowly or is far away; if other processes wait for the lock; or if the reply must be held. A
+ * client may get an early reply a moment before INFO counts it.
  *
- * Process: worker. Locks: the shard's, held. Crash: the worker notes before where the reply will end
- * (struct conn_slot_sh). Its successor asks the kernel how much has left: all of it, then the request
- * has run; or nothing, then it runs again. If the kernel has taken a part, because it was short of
- * memory, and the worker dies before the rest is in the buffer, the connection ends.
+ * Process: worker. Locks: the shard's is held. Crash: before it sends, the worker notes where the
+ * reply will end (struct conn_slot_sh). Its successor asks the kernel how much was sent. If all
+ * was, the request has run; if nothing was, it runs again. The connection closes if the kernel was
+ * short of memory and took only a part, and the worker dies before the rest is in the buffer.
  */
 #ifndef KVSTASH_WORKER_EARLY_H
 #define KVSTASH_WORKER_EARLY_H
 
 #include "worker/conn.h"
 
-/* Lets the engine use it. */
+/* Installs the hook that GET calls. */
 void early_start(struct worker *w);
-/* No reply of the connection is on its way so: what was noted of the last one no longer counts. */
+/* Clears the note about the connection's last early reply. None may be under way. */
 void early_forget(struct conn *c);
 
 #endif

@@ -1,4 +1,4 @@
-/* inbox.c - taking mail out of the box, and pushes to clients (see inbox.h). */
+/* inbox.c - takes messages out of the mailbox, and pushes them to clients (see inbox.h). */
 #include "worker/inbox.h"
 
 #include <stddef.h>
@@ -16,9 +16,9 @@
 #include "worker/takeover.h"
 #include "worker/turn.h"
 
-#define LETTER_KEPT 65536u       /* the buffer for one message stays as large */
-#define PUSHED_ENOUGH (4u << 20) /* bytes made for clients before they are sent */
-/* A successor tries so often to put something back, while others have the lock or memory is short. */
+#define MESSAGE_KEPT_BYTES 65536u /* the message buffer keeps this capacity */
+#define PUSHED_ENOUGH (4u << 20)  /* bytes that it queues for clients before a flush */
+/* A successor tries this often to put data back, while the lock is busy or memory is short. */
 #define BACK_TRIES 200
 #define BACK_PAUSE_NS 500000 /* from one to the next */
 
@@ -31,19 +31,20 @@ static handler *const handlers[MAIL_KINDS] = {
     [MAIL_HANDED_ON] = tracking_redirect_deliver,
 };
 
-/* ---- what was taken for clients that have gone --------------------------------------------------- */
+/* ---- data popped for clients that have gone ---- */
 
-/* What lies in a box. */
-struct left {
+/* The unread messages of a mailbox. */
+struct left_mail {
     struct engine *engine; /* this process's */
-    unsigned slot;         /* the box's */
-    bool lives;            /* its owner does, which is this process */
+    unsigned slot;         /* the mailbox's */
+    bool lives;            /* its owner is alive, and is this process */
 };
 
-/* What was taken for a client that waited is put back, unless he has it. What was moved or made pending
- * cannot be: if he asked again he would get something else, so he is to see that his connection ends. */
+/* Queues popped data to be put back, unless the client has got them. Moved elements and pending
+ * entries cannot go back. Their client would get other data if its request ran again, so its
+ * connection closes. */
 static void
-take_back(const struct left *left, uint64_t place, const char *bytes, size_t len)
+queue_put_back(const struct left_mail *left, uint64_t place, const char *bytes, size_t len)
 {
     bool comes_back;
     uint64_t wait = waiting_letter(bytes, &comes_back);
@@ -53,26 +54,26 @@ take_back(const struct left *left, uint64_t place, const char *bytes, size_t len
         waiting_take_back(left->engine, bytes, len, left->slot == left->engine->slot ? place : 0);
 }
 
-/* Names a message in the box: it begins so many bytes behind the beginning of this one, which may hold others. */
+/* Names a message in the mailbox. It begins `from` bytes into this one, which may be a bundle. */
 static uint64_t
-place_of(const struct shm_letter *letter, size_t from)
+message_place(const struct shm_letter *letter, size_t from)
 {
     return (uint64_t)from << 32 | (uint32_t)letter->at | 1;
 }
 
-/* A message that lies in the box: a dead owner has not read it, or not to its end. */
+/* Handles a message that the mailbox's owner has not read, or not to its end. */
 static void
-take_left(void *arg, const struct shm_letter *letter, const char *bytes)
+queue_left_message(void *arg, const struct shm_letter *letter, const char *bytes)
 {
     struct shm_letter inner;
     size_t at = 0;
     if (letter->kind == MAIL_SERVED)
-        take_back(arg, place_of(letter, 0), bytes, letter->length);
+        queue_put_back(arg, message_place(letter, 0), bytes, letter->length);
     if (letter->kind != SHM_MAIL_BUNDLE)
         return;
     for (const char *one; (one = shm_mail_unbundle(bytes, letter->length, &at, &inner));)
         if (inner.kind == MAIL_SERVED)
-            take_back(arg, place_of(letter, (size_t)(one - bytes)), one, inner.length);
+            queue_put_back(arg, message_place(letter, (size_t)(one - bytes)), one, inner.length);
 }
 
 void
@@ -85,7 +86,7 @@ inbox_note_back(struct shm_region *r, unsigned slot, uint64_t place)
     SHM_POINT();
 }
 
-/* The commit notes where it lies (exec/exec_way.c), as it notes a client's request. */
+/* The commit notes the message's place (exec/exec_way.c), as it notes a client's request. */
 static bool
 put_back_noted(struct worker *w, struct buf *reply)
 {
@@ -112,9 +113,9 @@ put_back_noted(struct worker *w, struct buf *reply)
     return done;
 }
 
-/* Puts all back. What does not go back in so many tries is this process's from then on. */
+/* After `tries` failures, only this process's private memory has the remaining data. */
 static void
-put_back(struct worker *w, int tries)
+put_back_all(struct worker *w, int tries)
 {
     const struct timespec pause = {.tv_nsec = BACK_PAUSE_NS};
     struct engine *e = &w->engine;
@@ -131,11 +132,11 @@ put_back(struct worker *w, int tries)
 void
 inbox_put_back(struct worker *w)
 {
-    put_back(w, BACK_TRIES);
+    put_back_all(w, BACK_TRIES);
 }
 
 static bool
-is_in_vain(const struct engine *e, const struct shm_letter *letter, const char *bytes)
+is_for_gone_client(const struct engine *e, const struct shm_letter *letter, const char *bytes)
 {
     struct shm_letter inner;
     size_t at = 0;
@@ -147,23 +148,24 @@ is_in_vain(const struct engine *e, const struct shm_letter *letter, const char *
     return false;
 }
 
-/* The client has gone that the message in front is for, and others may have, too: what was taken last is put
- * back first. Their records say only later that they wait no more, which a successor takes for an answer. */
+/* The client of the first message has gone, and others may have too. The data popped last must go
+ * back first. The clients' records must not yet say that the wait is over, because a successor
+ * would take that for an answer. */
 static void
 put_back_first(struct worker *w, const struct shm_letter *letter)
 {
-    struct left own = {.engine = &w->engine, .slot = w->engine.slot, .lives = true};
-    shm_mail_left(w->engine.region, w->engine.slot, take_left, &own);
-    put_back(w, 1);
+    struct left_mail own = {.engine = &w->engine, .slot = w->engine.slot, .lives = true};
+    shm_mail_left(w->engine.region, w->engine.slot, queue_left_message, &own);
+    put_back_all(w, 1);
     shm_mail_read(w->engine.region, w->engine.slot, letter, w->letter.data);
 }
 
-/* ---- taking ------------------------------------------------------------------------------------ */
+/* ---- taking ---------------------------------------------------------------------------------- */
 
-/* There is no private memory for the message: who listens would miss something and not know, and who
- * waits would wait for ever. */
+/* There is no private memory for the message. A subscriber would miss it unawares, and a blocked
+ * client would wait for ever. */
 static void
-close_concerned(struct worker *w, const struct shm_letter *letter)
+close_affected_clients(struct worker *w, const struct shm_letter *letter)
 {
     bool serves = letter->kind == MAIL_SERVED || letter->kind == SHM_MAIL_BUNDLE;
     uint32_t flags = SESSION_TRACKING | SESSION_HEARS | (serves ? SESSION_WAITS : 0);
@@ -176,7 +178,7 @@ close_concerned(struct worker *w, const struct shm_letter *letter)
 }
 
 static void
-handle(struct worker *w, const struct shm_letter *letter, const char *bytes)
+handle_message(struct worker *w, const struct shm_letter *letter, const char *bytes)
 {
     xassert(letter->kind < MAIL_KINDS);
     if (letter->kind == MAIL_SERVED && w->giving <= w->settled)
@@ -184,8 +186,8 @@ handle(struct worker *w, const struct shm_letter *letter, const char *bytes)
     handlers[letter->kind](&w->engine, bytes, letter->length);
 }
 
-/* All that a long transaction has sent. Who waited has his reply first: what else he is given of this
- * letter may be cut off, and come again. */
+/* A bundle has all messages of a long transaction. Blocked clients get their replies first, because
+ * a successor may truncate the rest of the bundle and deliver it again. */
 static void
 handle_bundle(struct worker *w, const char *bundle, size_t len)
 {
@@ -193,48 +195,49 @@ handle_bundle(struct worker *w, const char *bundle, size_t len)
     const char *bytes;
     for (size_t at = 0; (bytes = shm_mail_unbundle(bundle, len, &at, &letter));)
         if (letter.kind == MAIL_SERVED)
-            handle(w, &letter, bytes);
+            handle_message(w, &letter, bytes);
     for (size_t at = 0; (bytes = shm_mail_unbundle(bundle, len, &at, &letter));)
         if (letter.kind != MAIL_SERVED)
-            handle(w, &letter, bytes);
+            handle_message(w, &letter, bytes);
 }
 
 static bool
-stays(const struct shm_letter *letter)
+stays_until_delivered(const struct shm_letter *letter)
 {
     return letter->kind == MAIL_PUBLISHED || letter->kind == MAIL_SERVED ||
         letter->kind == SHM_MAIL_BUNDLE;
 }
 
 static void
-take_one(struct worker *w, const struct shm_letter *letter, bool at_rest)
+take_message(struct worker *w, const struct shm_letter *letter, bool at_rest)
 {
     struct engine *e = &w->engine;
     struct buf *b = &w->letter;
-    bool whole = buf_reserve(b, letter->length), kept = whole && stays(letter);
-    /* A successor invalidates a client's cache only if its record says that it hears for others. So
-     * the letter that says it first leaves the box after that is noted. It may come twice. */
+    bool whole = buf_reserve(b, letter->length), kept = whole && stays_until_delivered(letter);
+    /* A successor invalidates a client's cache only if its record marks it as a redirect target. So
+     * the first redirected message leaves the mailbox after that mark is set. It may arrive
+     * twice. */
     bool taken_last = kept || letter->kind == MAIL_HANDED_ON;
     w->giving = kept ? shm_mail_front(e->region, e->slot) + 1 : 0;
     if (whole)
         shm_mail_read(e->region, e->slot, letter, b->data);
-    /* Mostly the client is there, and one system call has told that. */
+    /* Usually the client is still connected, and one system call confirms that. */
     bool served = kept && letter->kind == MAIL_SERVED && w->giving > w->settled &&
         waiting_deliver_if_there(e, b->data, letter->length);
-    if (kept && !served && at_rest && is_in_vain(e, letter, b->data))
+    if (kept && !served && at_rest && is_for_gone_client(e, letter, b->data))
         put_back_first(w, letter);
     if (!taken_last)
-        shm_mail_take(e->region, e->slot, letter); /* first, so that senders go on */
+        shm_mail_take(e->region, e->slot, letter); /* first, to make room for senders */
     if (!whole)
-        close_concerned(w, letter);
+        close_affected_clients(w, letter);
     else if (letter->kind == SHM_MAIL_BUNDLE)
         handle_bundle(w, b->data, letter->length);
     else if (!served)
-        handle(w, letter, b->data);
+        handle_message(w, letter, b->data);
     if (taken_last)
         shm_mail_take(e->region, e->slot, letter);
     w->giving = 0;
-    buf_clear(b, LETTER_KEPT);
+    buf_clear(b, MESSAGE_KEPT_BYTES);
 }
 
 /* Is there a message that begins before `end`? */
@@ -252,7 +255,7 @@ inbox_take(struct worker *w, bool at_rest)
     uint64_t end = shm_mail_end(w->engine.region, w->engine.slot);
     w->pushed = 0;
     while (w->pushed < PUSHED_ENOUGH && next_before(w, end, &letter))
-        take_one(w, &letter, at_rest);
+        take_message(w, &letter, at_rest);
     tracking_tell(&w->engine);
     if (shm_mail_front(w->engine.region, w->engine.slot) >= end)
         tracking_told_all(&w->engine);
@@ -263,27 +266,27 @@ inbox_take(struct worker *w, bool at_rest)
         tracking_redirect_forget_all(&w->engine);
 }
 
-/* A command is under way, whose transaction has committed. What a letter's own transactions want is
- * nothing of its: it would run again, and publish a message twice. */
+/* The running command's transaction has committed. It must not see the tx.want of a message's own
+ * transactions: it would run again, and publish a message twice. */
 static void
-hear(void *arg, uint64_t end)
+deliver_up_to(void *arg, uint64_t end)
 {
     struct worker *w = arg;
     struct shm_letter letter;
     enum shm_want want = w->engine.tx.want;
     while (next_before(w, end, &letter))
-        take_one(w, &letter, false);
+        take_message(w, &letter, false);
     tracking_tell(&w->engine);
     w->engine.tx.want = want;
 }
 
-/* ---- pushes ------------------------------------------------------------------------------------ */
+/* ---- pushes ---------------------------------------------------------------------------------- */
 
-/* What a client gets unasked leaves no earlier than what was changed before it was sent is on the
- * disk, where replies wait for that. A held connection keeps its goal: its output leaves only as a
- * whole, and would wait for as long as others write and publish. */
+/* If replies wait for the disk, a push waits too, until all earlier changes are there. A held
+ * connection keeps its target: its output is sent only as a whole, so it would wait for as long as
+ * others write and publish. */
 static void
-push(void *arg, struct session *s, const char *bytes, size_t len)
+push_to_client(void *arg, struct session *s, const char *bytes, size_t len)
 {
     struct worker *w = arg;
     struct conn *c = s->client;
@@ -300,7 +303,7 @@ push(void *arg, struct session *s, const char *bytes, size_t len)
     turn_pushed(c);
 }
 
-/* ---- sleeping ---------------------------------------------------------------------------------- */
+/* ---- sleeping -------------------------------------------------------------------------------- */
 
 bool
 inbox_waits(struct worker *w)
@@ -308,17 +311,18 @@ inbox_waits(struct worker *w)
     return !shm_mail_sleep(w->engine.region, w->engine.slot);
 }
 
-/* After the death of all processes the server may begin with fewer workers: nobody else looks at what lies
- * in the others' boxes. A place of an offload worker has a process for that (master_main.c). */
+/* After the death of all processes the server may start with fewer workers, and nobody else would
+ * read the other mailboxes. The master starts a process for an offload worker's mailbox
+ * (master_main.c). */
 static void
-look_at_others(struct worker *w)
+drain_unowned_mailboxes(struct worker *w)
 {
     struct shm_region *r = w->engine.region;
-    struct left left = {.engine = &w->engine, .slot = heritage_workers(w->heritage)};
+    struct left_mail left = {.engine = &w->engine, .slot = heritage_workers(w->heritage)};
     for (; w->engine.slot == 0 && left.slot < r->nslots; left.slot++) {
         if (!shm_mail_is_left(r, left.slot))
             continue;
-        shm_mail_left(r, left.slot, take_left, &left);
+        shm_mail_left(r, left.slot, queue_left_message, &left);
         shm_mail_close(r, left.slot);
     }
 }
@@ -327,20 +331,20 @@ void
 inbox_start(struct worker *w)
 {
     struct engine *e = &w->engine;
-    struct left own = {.engine = e, .slot = e->slot};
-    e->hooks.hear = hear;
-    e->hooks.push = push;
+    struct left_mail own = {.engine = e, .slot = e->slot};
+    e->hooks.hear = deliver_up_to;
+    e->hooks.push = push_to_client;
     if (!w->inherits)
         shm_mail_shut(e->region, e->slot);
     w->settled = shm_mail_end(e->region, e->slot);
-    shm_mail_left(e->region, e->slot, take_left, &own);
+    shm_mail_left(e->region, e->slot, queue_left_message, &own);
     if (!w->inherits)
         shm_mail_open(e->region, e->slot);
-    look_at_others(w);
+    drain_unowned_mailboxes(w);
 }
 
 void
 inbox_catch_up(struct worker *w)
 {
-    hear(w, shm_mail_end(w->engine.region, w->engine.slot));
+    deliver_up_to(w, shm_mail_end(w->engine.region, w->engine.slot));
 }

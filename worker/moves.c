@@ -1,4 +1,4 @@
-/* moves.c - see moves.h. */
+/* moves.c - decides whether a connection can move, packs it, and sends it (see moves.h). */
 #include "worker/moves.h"
 
 #include <string.h>
@@ -23,9 +23,9 @@
 #include "worker/transit.h"
 #include "worker/turn.h"
 
-#define AT_ONCE 64u    /* moved in one look: some milliseconds */
+#define AT_ONCE 64u    /* moved in one call: some milliseconds */
 #define REST_CRONS 10  /* without a client, before a worker beyond the number ends */
-#define AGAIN_CRONS 20 /* from a look that found none at rest to the next */
+#define AGAIN_CRONS 20 /* after a search that found none at rest */
 /* Input and queued commands that a client takes to an offload worker: a move copies them twice. */
 #define OFFLOAD_BYTES_MAX (128u << 20)
 /* Queued commands move only if they take at most this part of the spare memory. A move holds them
@@ -34,14 +34,14 @@
 /* Holds the count of a request's words and the name of a command that subscribes. */
 #define SUBSCRIBE_HEAD_BYTES 24u
 
-/* Flags of sessions that another worker could not make anew, or that are about to end. */
+/* Sessions with these flags cannot be restored by another worker, or are about to end. */
 #define STAYS                                                                                      \
     (SESSION_CLOSE_AFTER_REPLY | SESSION_CLOSE_NOW | SESSION_MONITOR | SESSION_REPLY_SKIP_NEXT |   \
         SESSION_REPLY_SKIP | SESSION_TRACKING | SESSION_BCAST | SESSION_HEARS | SESSION_WAITS |    \
         SESSION_FOLLOWER | SESSION_LEADER | SESSION_HANDS)
 
 static bool
-has_more(const struct session *s)
+has_unmovable_state(const struct session *s)
 {
     return (s->flags & STAYS) || s->waiting || s->migration || s->awaits || s->returns ||
         session_listens(s);
@@ -61,14 +61,14 @@ is_at_rest(const struct conn *c)
         (c->tls && !tls_rests(c)))
         return false;
     const struct conn_session_sh *s = session_of(c);
-    return !has_more(&c->session) && !c->session.watch && !c->session.multi && !s->ends &&
-        s->piece == 0;
+    return !has_unmovable_state(&c->session) && !c->session.watch && !c->session.multi &&
+        !s->ends && s->piece == 0;
 }
 
 void
 moves_take(struct worker *w, int fd)
 {
-    xassert(exec_ahead_is_empty(&w->engine.exec)); /* its saved requests could match a note */
+    xassert(exec_ahead_is_empty(&w->engine.exec)); /* a prefetch could match its saved requests */
     atomic_fetch_add(&w->engine.control->slot[w->engine.slot].clients, 1);
     w->offload_came = true;
     takeover_one(w, fd);
@@ -82,7 +82,8 @@ moves_may(const struct conn *c)
         return false;
     if (multi_bytes(&c->session) > reserve_share(c->worker->engine.control, 0, QUEUED_PART))
         return false;
-    return c->record && !c->closing && !c->unheard && !c->resumed && !has_more(&c->session) &&
+    return c->record && !c->closing && !c->unheard && !c->resumed &&
+        !has_unmovable_state(&c->session) &&
         (!session_of(c)->ends || progress_can_save_session(c)) &&
         c->came - c->done + multi_bytes(&c->session) <= OFFLOAD_BYTES_MAX &&
         (!c->tls || (c->tls->shared && !c->tls->ended));
@@ -116,9 +117,9 @@ pack_session(struct conn *c)
     return !session_of(c)->ends;
 }
 
-/* What has come and not run, and what MULTI keeps, go to where every worker can read them. */
+/* Copies unprocessed input and queued commands to where every worker can read them. */
 static bool
-pack(struct conn *c)
+pack_connection(struct conn *c)
 {
     int fd = c->session.fd;
     uint32_t n = c->came - c->done;
@@ -139,9 +140,9 @@ pack(struct conn *c)
     return true;
 }
 
-/* Where the other one has no room for it, it comes back. */
+/* If the receiver has no room, this worker takes the connection back. */
 static void
-move(struct conn *c, unsigned slot)
+send_connection(struct conn *c, unsigned slot)
 {
     struct worker *w = c->worker;
     atomic_store(&c->record->counted, (uint64_t)c->went << 32 | c->came);
@@ -155,12 +156,12 @@ move(struct conn *c, unsigned slot)
 bool
 moves_give(struct conn *c, unsigned slot)
 {
-    if (!pack(c)) {
+    if (!pack_connection(c)) {
         if (c->tls)
             tls13_input(c);
         return false;
     }
-    move(c, slot);
+    send_connection(c, slot);
     return true;
 }
 
@@ -270,7 +271,7 @@ moves_look(struct worker *w)
         to = balance_receiver(w);
         if (to == w->engine.slot)
             return;
-        move(c, to);
+        send_connection(c, to);
         moved++;
     }
     w->moves_again = w->crons + (moved ? 0 : AGAIN_CRONS);

@@ -1,4 +1,4 @@
-/* offload.c - see offload.h. */
+/* offload.c - sends connections to offload workers and back (see offload.h). */
 #include "worker/offload.h"
 
 #include "lib/base/clock.h"
@@ -14,12 +14,12 @@
 #include "worker/beside.h"
 #include "worker/moves.h"
 
-#define START_MS 1000   /* a process is there after some 20; else commands run where they are */
-#define STUCK_MS 100    /* without a byte from or to a client whose replies have yet to leave */
+#define START_MS 1000   /* a start takes about 20; after this, commands run in place */
+#define STUCK_MS 100    /* without traffic from or to a client with unsent replies */
 #define REST_CRONS 100u /* without work, before an offload worker ends: 10 s */
-#define VAIN_CRONS 5u   /* from a worker's word to the connection, which comes in a millisecond */
+#define VAIN_CRONS 5u   /* from a claim until its connection, which takes about 1 ms */
 
-/* ---- a connection moves before its command runs ----------------------------------------------- */
+/* ---- a connection moves before its command runs ---------------------------------------------- */
 
 static bool
 may_move(void *arg, struct session *s)
@@ -46,9 +46,9 @@ offload_note(struct conn *c)
 {
     struct worker *w = c->worker;
     if (beside_runs(w))
-        return; /* the script's transaction says so, not this client's command */
-    w->engine.tx.want = SHM_WANT_NOTHING; /* a command that is only held back leaves it as it is */
-    if (c->record) /* all that it did was undone, so a successor may run it */
+        return;                           /* tx.want belongs to the script, not to this command */
+    w->engine.tx.want = SHM_WANT_NOTHING; /* a held command would not reset it */
+    if (c->record)                        /* the command was undone, so a successor may run it */
         atomic_store_explicit(&c->record->once, 0, memory_order_release);
     if (c->offload_since == 0) {
         c->offload_since = clock_ms();
@@ -64,18 +64,18 @@ offload_forget(struct conn *c)
     c->offload_since = 0;
 }
 
-/* It runs here after all, at its next try. */
+/* The command runs in this worker at its next try. */
 static void
-keep(struct conn *c)
+run_in_place(struct conn *c)
 {
     offload_forget(c);
     c->offload_never = true;
     long_queue_expect_slow(&c->session, true);
 }
 
-/* Does nothing go on? A client may send all its requests before it reads a reply: then it waits until
- * those behind the command are read, which is when the command has run. Its further long commands do
- * not wait again until it reads. */
+/* Has traffic stopped? A client may send all its requests before it reads a reply. It then waits
+ * until the worker reads the later ones, which happens only after the command has run. Its further
+ * long commands do not wait again until it reads. */
 static bool
 is_stuck(const struct conn *c)
 {
@@ -84,10 +84,10 @@ is_stuck(const struct conn *c)
             worker_now(c->worker) - c->active > STUCK_MS / 1e3);
 }
 
-/* The place in which the command is to run: an offload worker's, or from there an ordinary one's.
- * -1: there is none now; *starts then tells whether there will soon be one. */
+/* Returns the slot for the command: an offload worker's, or from there an ordinary worker's. -1:
+ * there is none now; *starts then says whether one is starting. */
 static int
-receiver(struct worker *w, bool *starts)
+choose_receiver(struct worker *w, bool *starts)
 {
     if (!w->offloads)
         return offload_claim(&w->engine, w->heritage, starts);
@@ -97,22 +97,22 @@ receiver(struct worker *w, bool *starts)
 }
 
 static void
-give(struct conn *c)
+try_to_move(struct conn *c)
 {
     struct worker *w = c->worker;
     bool starts;
     if (!moves_can_offload(c)) {
         c->does_not_read = is_stuck(c);
         if (!moves_may(c) || c->does_not_read)
-            keep(c);
-        return; /* its replies have yet to leave */
+            run_in_place(c);
+        return; /* its replies are not sent yet */
     }
-    int slot = receiver(w, &starts);
+    int slot = choose_receiver(w, &starts);
     if (slot < 0) {
-        /* A part does not queue: the offload workers may have coordinators that wait for it. */
+        /* A part of a fan-out does not queue: its coordinator may occupy an offload worker. */
         if (clock_ms() - c->offload_since > (starts ? START_MS : WAIT_OFFLOAD_LIMIT_MS) ||
             (!starts && fanout_is_link(&c->session)))
-            keep(c);
+            run_in_place(c);
         return;
     }
     if (!w->offloads)
@@ -120,23 +120,23 @@ give(struct conn *c)
     if (!moves_give(c, (unsigned)slot)) {
         if (!w->offloads)
             offload_release(&w->engine, (unsigned)slot);
-        keep(c);
+        run_in_place(c);
     } else if (!w->offloads) {
         offload_count_move(&w->engine);
     }
 }
 
 static void
-give_all(struct worker *w)
+move_all_waiting(struct worker *w)
 {
     for (struct conn *c = w->parked, *next; c && w->offload_waits > 0; c = next) {
         next = c->next_parked;
         if (offload_awaits(c))
-            give(c);
+            try_to_move(c);
     }
 }
 
-/* ---- an offload worker --------------------------------------------------------------------------- */
+/* ---- an offload worker ----------------------------------------------------------------------- */
 
 void
 offload_up(struct worker *w)
@@ -145,9 +145,9 @@ offload_up(struct worker *w)
         offload_serves(&w->engine, w->conns != NULL);
 }
 
-/* Whose replies have left goes back, with what it has sent since. */
+/* Moves back each connection whose replies are sent, with the input that has arrived since. */
 static void
-give_back(struct worker *w)
+return_connections(struct worker *w)
 {
     bool busy = false;
     for (struct conn *c = w->conns, *next; c; c = next) {
@@ -171,22 +171,22 @@ offload_is_over(struct worker *w)
     bool waiting = handed_waiting(w->heritage, w->engine.slot) > 0;
     bool vain = !waiting && !w->offload_busy && offload_is_taken(&w->engine);
     w->offload_vain = vain ? w->offload_vain + 1 : 0;
-    /* who wanted to give it something has died, or what its predecessor was given has run */
+    /* The worker that claimed this one has died, or the predecessor's command has run. */
     if (w->offload_vain > VAIN_CRONS)
         offload_serves(&w->engine, false);
     w->offload_idle = waiting || w->conns ? 0 : w->offload_idle + 1;
     return w->offload_idle > REST_CRONS && offload_ends(&w->engine);
 }
 
-/* ---- both ---------------------------------------------------------------------------------------- */
+/* ---- both ------------------------------------------------------------------------------------ */
 
 void
 offload_turn(struct worker *w)
 {
     if (__builtin_expect(w->offload_waits > 0, 0))
-        give_all(w);
+        move_all_waiting(w);
     if (w->offload_waits == 0)
         offload_set_queued(&w->engine, false);
     if (w->offloads)
-        give_back(w);
+        return_connections(w);
 }

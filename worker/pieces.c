@@ -1,4 +1,4 @@
-/* pieces.c - see pieces.h. */
+/* pieces.c - keeps the pool of shared buffers (see pieces.h). */
 #include "worker/pieces.h"
 
 #include <string.h>
@@ -6,16 +6,16 @@
 
 #include "lib/base/xassert.h"
 
-#define KEPT 16u    /* pieces that keep their memory, however long nobody needs them */
+#define KEPT 16u    /* free buffers that always keep their memory */
 #define TRIMMED 64u /* at once */
-/* Pieces begin at different lines of a page: at equal ones they would push each other out of the
- * processor's cache. */
+/* Buffers begin at different cache lines of a page. At equal ones they would evict each other from
+ * the processor's cache. */
 #define LINE 64u
 #define LINES 64u
 #define ROOM (CONN_PIECE_BYTES - LINE * LINES)
 
 static char *
-piece_at(const struct pieces *p, unsigned n)
+buffer_at(const struct pieces *p, unsigned n)
 {
     return p->memory + (size_t)n * CONN_PIECE_BYTES + (size_t)(n % LINES) * LINE;
 }
@@ -24,12 +24,13 @@ piece_at(const struct pieces *p, unsigned n)
 static struct pieces *lender;
 
 static void
-back(char *data)
+return_buffer(char *data)
 {
     struct pieces *p = lender;
     size_t n = (size_t)(data - p->memory) / CONN_PIECE_BYTES;
     xassert(n < CONN_PIECES && p->free < CONN_PIECES);
-    /* replies that outgrow it while requests run: others may have it before these are noted */
+    /* Replies have outgrown the buffer while requests run. Another connection may borrow it before
+     * the record is updated. */
     if (conn_mark.out && conn_mark.out->data == data)
         atomic_store_explicit(&conn_mark.conn->out, 0, memory_order_release);
     p->piece[p->free++] = (uint16_t)n;
@@ -39,7 +40,7 @@ void
 pieces_begin(struct pieces *p, char *memory, const bool taken[CONN_PIECES])
 {
     lender = p;
-    buf_set_lender(back);
+    buf_set_lender(return_buffer);
     p->memory = memory;
     for (unsigned n = CONN_PIECES; memory && n-- > 0;)
         if (!taken[n])
@@ -56,7 +57,7 @@ pieces_lend(struct pieces *p, struct buf *b)
     if (p->free < p->unused)
         p->unused = p->free;
     p->touched[n] = true;
-    b->data = piece_at(p, n);
+    b->data = buffer_at(p, n);
     b->cap = ROOM;
     b->lent = true;
     return true;
@@ -64,7 +65,7 @@ pieces_lend(struct pieces *p, struct buf *b)
 
 /* False: it had no memory. */
 static bool
-free_piece(struct pieces *p, unsigned n)
+release_memory(struct pieces *p, unsigned n)
 {
     if (!p->touched[n])
         return false;
@@ -78,7 +79,7 @@ pieces_trim(struct pieces *p)
 {
     unsigned trimmed = 0;
     for (unsigned i = 0; i + KEPT < p->unused && trimmed < TRIMMED; i++)
-        trimmed += free_piece(p, p->piece[i]);
+        trimmed += release_memory(p, p->piece[i]);
     p->unused = p->free;
 }
 
@@ -86,7 +87,7 @@ void
 pieces_free(struct pieces *p)
 {
     for (unsigned i = 0; i < p->free; i++)
-        free_piece(p, p->piece[i]);
+        release_memory(p, p->piece[i]);
 }
 
 bool
@@ -96,6 +97,6 @@ pieces_find(struct pieces *p, uint64_t word, uint32_t from, uint32_t to, struct 
     uint32_t first = (uint32_t)word, at = from - first, end = to - first;
     if (!p->memory || n == CONN_PIECES || at > end || end > ROOM)
         return false;
-    *b = (struct buf){.data = piece_at(p, n), .off = at, .len = end, .cap = ROOM, .lent = true};
+    *b = (struct buf){.data = buffer_at(p, n), .off = at, .len = end, .cap = ROOM, .lent = true};
     return true;
 }

@@ -1,12 +1,12 @@
-/* pieces.h - memory for requests and replies that outlives the worker (connections/conn_table.h), lent to
- * connections that have something unfinished.
+/* pieces.h - lends connections buffers in shared memory, so that their unfinished requests and
+ * replies outlive the worker (connections/conn_table.h).
  *
- * A piece is address space for 2 MB, of which only what was touched is memory. The one that was given
- * back last is lent first, so a worker works in memory that the processor still has at hand. What
- * outgrows its piece moves to private memory (base/buf.h). Requests then end with a worker that dies;
+ * A shared buffer is 2 MB of address space; only touched pages take memory. The pool lends the
+ * buffer that was returned last, which is likely still in the processor's cache. Data that outgrow
+ * their buffer move to private memory (base/buf.h). Such requests are lost if the worker dies; such
  * replies get a copy (progress.h).
  *
- * Which pieces are free is private: a successor finds out from the records of the connections.
+ * The free list is private: a successor rebuilds it from the connections' records.
  *
  * Process: worker. Locks: none.
  */
@@ -18,29 +18,30 @@
 
 struct pieces {
     char *memory;                /* NULL: there is none, and nothing is lent */
-    unsigned free;               /* pieces that nobody has: */
-    uint16_t piece[CONN_PIECES]; /* the last one is lent first */
+    unsigned free;               /* the number of free buffers, */
+    uint16_t piece[CONN_PIECES]; /* and their stack: the last is lent first */
     unsigned unused;             /* the least that `free` was since the last pieces_trim */
     bool touched[CONN_PIECES];   /* it may hold memory */
 };
 
-/* memory: of this worker's slot. taken: by number; those are somebody's already. */
+/* memory: that of this worker's slot. taken: by number, the buffers that connections already
+ * have. */
 void pieces_begin(struct pieces *p, char *memory, const bool taken[CONN_PIECES]);
-/* Gives an untouched buffer a piece. False: there is none. */
+/* Lends shared memory to an unused buf. False: there is none. */
 bool pieces_lend(struct pieces *p, struct buf *b);
-/* Are there so many that who may need one again soon can keep his? */
+/* Are so many free that a connection may keep one that it could need again soon? */
 static inline bool
 pieces_are_many(const struct pieces *p)
 {
     return p->free > CONN_PIECES / 2;
 }
-/* Regular work: those that were not lent since the last time hold no memory any more. */
+/* Regular work: releases the memory of buffers that were not lent since the last call. */
 void pieces_trim(struct pieces *p);
-/* The same for all that nobody has. */
+/* The same for all free buffers. */
 void pieces_free(struct pieces *p);
 
-/* What a record says of a buffer whose first byte (data[0]) has this position; 0: its memory is
- * private. */
+/* The word by which a record names a buffer whose first byte (data[0]) has this position; 0: its
+ * memory is private. */
 static inline uint64_t
 pieces_word(const struct pieces *p, const struct buf *b, uint32_t position)
 {
@@ -48,14 +49,14 @@ pieces_word(const struct pieces *p, const struct buf *b, uint32_t position)
         return 0;
     return ((uint64_t)(b->data - p->memory) / CONN_PIECE_BYTES + 1) << 32 | position;
 }
-/* The number of the piece that such a word names; CONN_PIECES: none. */
+/* The number of the buffer that such a word names; CONN_PIECES: none. */
 static inline unsigned
 pieces_number(uint64_t word)
 {
     return word >> 32 == 0 || word >> 32 > CONN_PIECES ? CONN_PIECES : (unsigned)(word >> 32) - 1;
 }
-/* The buffer that such a word tells of, with the bytes from one position up to another. False: they
- * cannot lie there. */
+/* Makes *b the bytes between two positions in the buffer that such a word names. False: they cannot
+ * lie there. */
 bool pieces_find(struct pieces *p, uint64_t word, uint32_t from, uint32_t to, struct buf *b);
 
 #endif

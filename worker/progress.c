@@ -1,4 +1,4 @@
-/* progress.c - see progress.h. */
+/* progress.c - saves sessions, and copies large replies to shared memory (see progress.h). */
 #include "worker/progress.h"
 
 #include <fcntl.h>
@@ -19,24 +19,25 @@
 #include "worker/tls13.h"
 #include "worker/transit.h"
 
-#define NAME_MORE 16u  /* of a channel in a request: its length, and ends of lines */
-#define GROWS_BY 4096u /* words: more than that, and twice, before they are written anew */
-#define FAR (1u << 30) /* bytes: a session's place follows that of its requests and replies */
+#define NAME_MORE 16u  /* bytes around a channel's name in a request */
+#define GROWS_BY 4096u /* the text is rewritten at twice its size plus this */
+#define FAR (1u << 30) /* bytes by which a session's place may lag */
 
-/* Flags that only this process can make good on. */
+/* Only this process can serve sessions with these flags. */
 #define OWN_FLAGS (SESSION_MONITOR | SESSION_FOLLOWER | SESSION_LEADER)
 
-/* Can another worker go on with the session? Not while a command waits that has done something already:
- * nobody knows how much. Nor while a client that listens to channels waits for data: it would be given
- * messages before the command that waits is asked again, and one place says how far both are. */
+/* Can another worker continue the session? Not while a half-done command waits, because nobody
+ * knows how much it has done. Nor while a subscriber is blocked: it would get messages before its
+ * command runs again, and one place records both. */
 static bool
-goes_on(const struct session *s)
+can_be_taken_over(const struct session *s)
 {
     return !(s->flags & OWN_FLAGS) && !(session_listens(s) && (s->flags & SESSION_WAITS)) &&
         !s->migration && s->awaits == 0 && !s->returns && !cmd_handshake_has_begun(s);
 }
 
-/* Is there a place for the names of its channels? Others need pieces for their requests and replies. */
+/* Is there room for the names of its channels? Other clients need shared buffers for requests and
+ * replies. */
 static bool
 has_room_for_names(const struct conn *c)
 {
@@ -60,7 +61,7 @@ put_request(struct resp_out *out, int argc, const struct resp_arg *argv)
         resp_out_bulk(out, argv[i].data, argv[i].len);
 }
 
-/* Commands that MULTI keeps, from one on. */
+/* Writes the commands that MULTI has queued, starting at `from`. */
 static void
 put_queued(struct buf *to, const struct multi *m, int from)
 {
@@ -69,17 +70,18 @@ put_queued(struct buf *to, const struct multi *m, int from)
         put_request(&out, m->command[i].argc, m->command[i].argv);
 }
 
-/* What it has in words: user, name, and requests that make anew what else it has. waits: the last of them,
- * which has no reply yet; NULL: there is none. */
+/* Writes the session's text: user, name, and requests that restore the rest. waits: the blocked
+ * request, which comes last; or NULL. */
 static void
-put_words(struct buf *to, const struct conn *c, const struct resp_request *waits)
+put_session_text(struct buf *to, const struct conn *c, const struct resp_request *waits)
 {
     const struct session *s = &c->session;
     struct resp_out out = {.buf = to, .version = 2};
     const char *user = s->user ? s->user->name : "", *name = s->name ? s->name : "";
     buf_append(to, user, strlen(user) + 1);
     buf_append(to, name, strlen(name) + 1);
-    /* Resting watchers must leave pieces for the clients that cannot go on without one. */
+    /* Idle watchers must leave shared buffers for the clients that a successor cannot continue
+     * without one. */
     const bool has_room = s->multi || c->worker->pieces.free > CONN_PIECES / 16 * 15;
     saved_write(&c->worker->engine, s, has_room, &out);
     if (waits)
@@ -91,9 +93,10 @@ put_words(struct buf *to, const struct conn *c, const struct resp_request *waits
     put_queued(to, s->multi, 0);
 }
 
-/* Where the words lie: in the record, or in a piece if they are long or will be. False: there is none. */
+/* Stores the text in the record, or in a shared buffer if it is long or will grow. False: no
+ * room. */
 static bool
-place_words(struct conn *c, struct conn_session_sh *to, const struct buf *words)
+store_session_text(struct conn *c, struct conn_session_sh *to, const struct buf *words)
 {
     size_t room = to->marks & CONN_HAS_START ? sizeof to->short_text : sizeof to->text;
     to->bytes = (uint32_t)words->len;
@@ -103,7 +106,7 @@ place_words(struct conn *c, struct conn_session_sh *to, const struct buf *words)
         return !buf_failed(words);
     }
     if (!pieces_lend(&c->worker->pieces, &c->words) || words->len > c->words.cap) {
-        buf_destroy(&c->words); /* else write_more would add to words that are not there */
+        buf_destroy(&c->words); /* else append_to_session would append to missing text */
         return false;
     }
     buf_append(&c->words, words->data, words->len);
@@ -112,14 +115,14 @@ place_words(struct conn *c, struct conn_session_sh *to, const struct buf *words)
 }
 
 static void
-write_facts(const struct conn *c, struct conn_session_sh *to)
+write_session_fields(const struct conn *c, struct conn_session_sh *to)
 {
     const struct session *s = &c->session;
     to->place = progress_place(c);
     to->id = s->id;
     to->created_ms = s->created_ms;
     to->user = s->user ? s->user->id : 0;
-    to->ends = !goes_on(s);
+    to->ends = !can_be_taken_over(s);
     to->db = s->db;
     to->resp = (uint32_t)s->resp;
     to->flags = (uint32_t)s->flags;
@@ -135,12 +138,12 @@ is_as_written(const struct conn *c, const struct conn_session_sh *was)
 {
     const struct session *s = &c->session;
     return was->db == s->db && was->resp == (uint32_t)s->resp && was->flags == (uint32_t)s->flags &&
-        was->quorum == s->quorum && was->marks == marks_of(s) && was->ends == !goes_on(s);
+        was->quorum == s->quorum && was->marks == marks_of(s) && was->ends == !can_be_taken_over(s);
 }
 
-/* The session that was written counts from here on. */
+/* Makes the newly written session the current one. */
 static void
-turn_over(struct conn *c, unsigned next)
+switch_session(struct conn *c, unsigned next)
 {
     struct conn_sh *r = c->record;
     if (!c->out.lent)
@@ -150,9 +153,9 @@ turn_over(struct conn *c, unsigned next)
     SHM_POINT();
 }
 
-/* What the client has said to begin or end to listen, by the command's usual name. */
+/* Writes the client's request to subscribe or unsubscribe, under the command's usual name. */
 static void
-put_listened(struct buf *to, const struct session *s, const struct resp_request *request)
+put_subscription_change(struct buf *to, const struct session *s, const struct resp_request *request)
 {
     struct resp_out out = {.buf = to, .version = 2};
     resp_out_array(&out, (uint64_t)request->argc);
@@ -161,26 +164,25 @@ put_listened(struct buf *to, const struct session *s, const struct resp_request 
         resp_out_bulk(&out, request->argv[i].data, request->argv[i].len);
 }
 
-/* The words grow behind those that count now: in MULTI by the commands that came since, else by this
- * request. */
+/* Appends to the current text: in MULTI the newly queued commands, else this request. */
 static void
-write_more(struct conn *c, const struct resp_request *request)
+append_to_session(struct conn *c, const struct resp_request *request)
 {
     unsigned now = atomic_load_explicit(&c->record->session, memory_order_relaxed);
     struct conn_session_sh *to = conn_table_session(c->session.fd, now ^ 1);
     if (c->session.multi)
         put_queued(&c->words, c->session.multi, c->queued);
     else
-        put_listened(&c->words, &c->session, request);
-    write_facts(c, to);
+        put_subscription_change(&c->words, &c->session, request);
+    write_session_fields(c, to);
     to->piece = (uint32_t)(pieces_word(&c->worker->pieces, &c->words, 0) >> 32);
     to->bytes = (uint32_t)c->words.len;
-    to->ends |= !c->words.lent; /* they have outgrown it */
-    turn_over(c, now ^ 1);
+    to->ends |= !c->words.lent; /* the text has outgrown its shared buffer */
+    switch_session(c, now ^ 1);
 }
 
 static void
-write_anew(struct conn *c, const struct resp_request *waits)
+rewrite_session(struct conn *c, const struct resp_request *waits)
 {
     struct buf *words = &c->worker->words, before = c->words;
     unsigned next = atomic_load_explicit(&c->record->session, memory_order_relaxed) ^ 1;
@@ -189,20 +191,20 @@ write_anew(struct conn *c, const struct resp_request *waits)
     buf_init(&c->words);
     buf_clear(words, SIZE_MAX);
     if (fits)
-        put_words(words, c, waits);
-    write_facts(c, to);
+        put_session_text(words, c, waits);
+    write_session_fields(c, to);
     to->bytes = to->piece = 0;
-    if (!fits || !place_words(c, to, words))
+    if (!fits || !store_session_text(c, to, words))
         to->ends = 1;
     c->whole = words->len;
-    turn_over(c, next);
+    switch_session(c, next);
     buf_destroy(&before);
 }
 
-/* Is what is new to be written behind what stands there? It also tells of channels that the client has
- * left since: so all is written anew when it has doubled. */
+/* Can the change be appended? The text also keeps channels that the client has left, so it is
+ * rewritten when it has doubled. */
 static bool
-grows(const struct conn *c, const struct resp_request *request, const struct conn_mark *m)
+can_append(const struct conn *c, const struct resp_request *request, const struct conn_mark *m)
 {
     if (!c->words.lent || c->session.multi)
         return c->words.lent && c->queued >= 0 && !m->renamed;
@@ -216,8 +218,8 @@ progress_session(struct conn *c, const struct resp_request *request)
     struct conn_mark *m = &conn_mark;
     struct conn_sh *r = c->record;
     const struct multi *multi = c->session.multi;
-    bool more = r && grows(c, request, m), renamed = m->renamed;
-    if (m->out == &c->out || !m->out) { /* else another one's request is under way */
+    bool more = r && can_append(c, request, m), renamed = m->renamed;
+    if (m->out == &c->out || !m->out) { /* else another client's request is running */
         m->changed = m->renamed = false;
         m->listened = NULL;
         m->quiet = c->session.flags & (SESSION_REPLY_OFF | SESSION_REPLY_SKIP);
@@ -226,11 +228,11 @@ progress_session(struct conn *c, const struct resp_request *request)
         return;
     unsigned now = atomic_load_explicit(&r->session, memory_order_relaxed);
     if (more)
-        write_more(c, request);
+        append_to_session(c, request);
     else if (multi && c->queued >= 0 && !c->words.lent)
-        progress_ends(c); /* the transaction has no piece; only progress_save writes it again */
+        progress_ends(c); /* no shared buffer; only progress_save saves it again */
     else if (multi || renamed || !is_as_written(c, conn_table_session(c->session.fd, now)))
-        write_anew(c, NULL);
+        rewrite_session(c, NULL);
     c->queued = multi ? multi->count : -1;
     progress_note(c);
     atomic_store_explicit(&r->once, 0, memory_order_release);
@@ -242,9 +244,9 @@ progress_wait(struct conn *c, const struct resp_request *request)
     if (!c->record)
         return;
     c->wait = waiting_name(&c->session);
-    write_anew(c, request);
+    rewrite_session(c, request);
     if (atomic_load_explicit(&c->record->once, memory_order_relaxed) == c->done)
-        progress_ends(c); /* the command says that it must not be asked again */
+        progress_ends(c); /* the command must not run twice */
     progress_note(c);
 }
 
@@ -264,10 +266,10 @@ progress_open(struct conn *c)
     atomic_store_explicit(&r->heard, 0, memory_order_relaxed);
     c->record = r;
     c->queued = -1;
-    write_anew(c, NULL);
+    rewrite_session(c, NULL);
     conn_table_open(fd);
     if (c->tls && !tls13_share(c))
-        c->record = NULL; /* it is closed by a successor */
+        c->record = NULL; /* a successor closes it */
 }
 
 void
@@ -277,8 +279,9 @@ progress_ends(struct conn *c)
         conn_table_session(c->session.fd, atomic_load(&c->record->session))->ends = 1;
 }
 
-/* A successor takes a place behind the session's for a request that has run since: the one that waited,
- * EXEC, or the one whose reply was to be skipped. So where the two are the same, they stay so. */
+/* If the record's place is after the session's, a successor concludes that a request has run since:
+ * the blocked one, EXEC, or one whose reply was to be skipped. So if the two are equal, they must
+ * stay so. */
 void
 progress_pass_over(struct conn *c)
 {
@@ -310,7 +313,7 @@ progress_move_up(struct conn *c)
     struct buf next, old = c->out;
     buf_init(&next);
     if (conn_mark.out == &c->out || buf_pending(&old) > old.cap / 2 || !pieces_lend(p, &next))
-        return; /* a command has marks in it; or they outgrow a piece */
+        return; /* a command has marks in it, or no buffer would do */
     buf_append(&next, buf_head(&old), buf_pending(&old));
     c->out = next;
     if (c->record)
@@ -335,7 +338,7 @@ progress_keep_up(struct conn *c)
         s->place = place;
 }
 
-/* The number will be another connection's, or another worker's: no note may speak of this one then. */
+/* The descriptor will belong to another connection or worker, so no note may name it any more. */
 void
 progress_leave(struct conn *c)
 {
@@ -364,7 +367,7 @@ progress_close(struct conn *c)
     progress_leave(c);
 }
 
-/* ---- replies that have outgrown their piece: positions wrap, so their copy is a ring ---- */
+/* ---- replies that have outgrown their shared buffer; their copy is a ring ---- */
 
 #define AT_ONCE (64u << 10)    /* bytes that a flush copies */
 #define STEP_BYTES (32u << 20) /* that a worker copies in regular work, for all its connections, */
@@ -376,22 +379,22 @@ progress_close(struct conn *c)
 
 /* How many of n bytes from this position on lie before the ring's end. */
 static size_t
-in_one_run(uint32_t position, size_t n)
+bytes_before_wrap(uint32_t position, size_t n)
 {
     uint64_t room = CONN_SPILL_BYTES - position;
     return n < room ? n : (size_t)room;
 }
 
-/* Memory that cannot be given back is used again by the descriptor's next copy. */
+/* If the release fails, the descriptor's next copy reuses the memory. */
 static void
-give_back(int fd, uint32_t position, size_t n)
+release_spill(int fd, uint32_t position, size_t n)
 {
     (void)!fallocate(conn_table_file(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
         conn_table_spill(fd) + position, (off_t)n);
 }
 
 static void
-publish(struct conn *c, uint32_t copied)
+publish_spill(struct conn *c, uint32_t copied)
 {
     SHM_POINT();
     c->spilled = (uint64_t)CONN_SPILLED << 32 | copied;
@@ -408,7 +411,7 @@ needs_copy(const struct conn *c)
 
 /* Where the replies begin that are neither sent nor copied. */
 static uint32_t
-first_missing(const struct conn *c)
+first_uncopied(const struct conn *c)
 {
     bool ahead = c->spilled && (int32_t)((uint32_t)c->spilled - c->went) > 0;
     return ahead ? (uint32_t)c->spilled : c->went;
@@ -416,14 +419,15 @@ first_missing(const struct conn *c)
 
 /* How many bytes those are. The record counts only replies that no command takes back any more. */
 static size_t
-missing(const struct conn *c)
+uncopied_bytes(const struct conn *c)
 {
     uint32_t made = (uint32_t)(atomic_load(&c->record->place) >> 32);
-    int32_t n = (int32_t)(made - first_missing(c));
+    int32_t n = (int32_t)(made - first_uncopied(c));
     return n > 0 && c->early == 0 ? (size_t)n : 0;
 }
 
-/* Without the copy the client is lost only if its worker dies, and the copy could cause that. */
+/* Without the copy the client is lost only if its worker dies, and a copy without spare memory
+ * could kill it. */
 static bool
 may_copy(struct engine *e, size_t n)
 {
@@ -435,11 +439,11 @@ may_copy(struct engine *e, size_t n)
 
 /* Copies up to n missing bytes. Returns how many it has tried. */
 static size_t
-copy(struct conn *c, size_t n)
+spill_bytes(struct conn *c, size_t n)
 {
-    const uint32_t from = first_missing(c);
+    const uint32_t from = first_uncopied(c);
     size_t done = 0;
-    n = in_one_run(from, n);
+    n = bytes_before_wrap(from, n);
     xassert(from - c->went + n <= buf_pending(&c->out));
     if (!c->spilled)
         c->spill_start = from - from % PAGE;
@@ -455,7 +459,7 @@ copy(struct conn *c, size_t n)
             break;
         done += (size_t)written;
     }
-    publish(c, from + (uint32_t)done);
+    publish_spill(c, from + (uint32_t)done);
     return n;
 }
 
@@ -463,17 +467,18 @@ void
 progress_spill_after_flush(struct conn *c)
 {
     if (needs_copy(c))
-        copy(c, missing(c) <= AT_ONCE ? missing(c) : 0);
+        spill_bytes(c, uncopied_bytes(c) <= AT_ONCE ? uncopied_bytes(c) : 0);
     else
         progress_spill_end(c);
 }
 
 static void
-give_back_sent(struct conn *c)
+release_sent_spill(struct conn *c)
 {
-    size_t n = in_one_run(c->spill_start, (uint32_t)(c->went - c->went % PAGE - c->spill_start));
+    size_t n = bytes_before_wrap(
+        c->spill_start, (uint32_t)(c->went - c->went % PAGE - c->spill_start));
     if (n > 0)
-        give_back(c->session.fd, c->spill_start, n);
+        release_spill(c->session.fd, c->spill_start, n);
     c->spill_start += (uint32_t)n;
 }
 
@@ -488,8 +493,8 @@ progress_spill_step(struct conn *c)
         refilled = ev_now(c->worker->loop);
         budget = STEP_BYTES;
     }
-    budget -= copy(c, missing(c) < budget ? missing(c) : budget);
-    give_back_sent(c);
+    budget -= spill_bytes(c, uncopied_bytes(c) < budget ? uncopied_bytes(c) : budget);
+    release_sent_spill(c);
 }
 
 void
@@ -514,11 +519,11 @@ progress_spill_load(struct conn *c, uint32_t made)
 {
     const struct engine *e = &c->worker->engine;
     c->spill_start = c->went - c->went % PAGE;
-    publish(c, made); /* the copy may be longer, if a message was cut off (takeover.c) */
+    publish_spill(c, made); /* the copy may be longer, if a message was cut off (takeover.c) */
     if (!buf_reserve(&c->out, made - c->went))
         return false;
     for (uint32_t at = c->went; at != made;) {
-        size_t n = in_one_run(at, made - at < LOAD_BYTES ? made - at : LOAD_BYTES);
+        size_t n = bytes_before_wrap(at, made - at < LOAD_BYTES ? made - at : LOAD_BYTES);
         off_t from = conn_table_spill(c->session.fd) + at;
         if (pread(conn_table_file(), c->out.data + c->out.len, n, from) != (ssize_t)n)
             return false;
@@ -532,7 +537,7 @@ progress_spill_load(struct conn *c, uint32_t made)
 void
 progress_spill_discard(int fd)
 {
-    give_back(fd, 0, CONN_SPILL_BYTES);
+    release_spill(fd, 0, CONN_SPILL_BYTES);
 }
 
 /* ---- before an upgrade or a move ---- */
@@ -541,7 +546,7 @@ static void
 save_input(struct conn *c)
 {
     uint32_t n = c->came - c->done;
-    if (n == 0 || c->in.lent || n > c->in.len) /* the last: it has sent more behind QUIT */
+    if (n == 0 || c->in.lent || n > c->in.len) /* the last: input follows QUIT */
         return;
     if (transit_put_large(c->session.fd, CONN_TRANSIT_INPUT, c->in.data + c->in.len - n, n))
         atomic_store_explicit(&c->record->in, transit_word(c->done), memory_order_release);
@@ -550,7 +555,7 @@ save_input(struct conn *c)
 bool
 progress_can_save_session(const struct conn *c)
 {
-    return goes_on(&c->session) && !c->closing &&
+    return can_be_taken_over(&c->session) && !c->closing &&
         !(c->session.flags & (SESSION_WAITS | SESSION_CLOSE_NOW));
 }
 
@@ -564,13 +569,13 @@ progress_save_session(struct conn *c)
     if (!conn_table_session(s->fd, now)->ends || !progress_can_save_session(c))
         return;
     buf_clear(words, SIZE_MAX);
-    put_words(words, c, NULL);
+    put_session_text(words, c, NULL);
     if (!buf_failed(words) &&
         transit_put_large(s->fd, CONN_TRANSIT_WORDS, words->data, words->len)) {
-        write_facts(c, to);
+        write_session_fields(c, to);
         to->piece = TRANSIT;
         to->bytes = (uint32_t)words->len;
-        turn_over(c, now ^ 1);
+        switch_session(c, now ^ 1);
     }
     buf_clear(words, 0);
 }
@@ -586,6 +591,6 @@ progress_save(struct conn *c)
         tls13_pack(c);
     if (!needs_copy(c))
         return;
-    copy(c, missing(c));
-    copy(c, missing(c)); /* the rest, if the first call came to the ring's end */
+    spill_bytes(c, uncopied_bytes(c));
+    spill_bytes(c, uncopied_bytes(c)); /* the rest, if the first call came to the ring's end */
 }

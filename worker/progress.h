@@ -1,16 +1,17 @@
-/* progress.h - what a worker writes down of its connections while it serves them, so that another one
- * can go on where it stopped (takeover.h). The records: connections/conn_table.h.
+/* progress.h - records how far a worker has got with each connection, so that a successor can
+ * continue there (takeover.h). connections/conn_table.h defines the records.
  *
- * The rules, on which the successor relies:
- *   - before a socket is read, the record names the piece that the bytes will lie in;
- *   - before a request runs, it names the piece of the replies;
- *   - a commit notes its request (exec/exec_way.c); and before those of another connection run, and
- *     before replies leave, the record's `place` has it too;
- *   - a request that changes the session is done when the session is written, with one store for both.
- * What runs behind the last note runs again: it has changed nothing, and its replies have not left.
+ * The successor relies on these rules:
+ *   - Before the worker reads a socket, the record names the shared buffer for the bytes.
+ *   - Before a request runs, the record names the shared buffer for the replies.
+ *   - A commit notes its request (exec/exec_way.c). The record's `place` has it too before requests
+ *     of another connection run, and before replies are sent.
+ *   - A request that changes the session is done when the session is saved; one store does both.
+ * Requests after the last note run again: they have changed nothing, and their replies are not
+ * sent.
  *
- * A connection over TLS has a record to write from the end of its handshake on, if others can have its
- * keys (tls13.h).
+ * A TLS connection has a record to write from the end of its handshake on, if a successor can get
+ * its keys (tls13.h).
  *
  * Process: worker. Locks: none.
  */
@@ -20,43 +21,45 @@
 #include "shm/shm_crash.h"
 #include "worker/conn.h"
 
-/* The connection is served from now on: its record says so. Over TLS again, when the handshake is done. */
+/* Marks the connection as served in its record. With TLS, call it again after the handshake. */
 void progress_open(struct conn *c);
-/* The session has changed, as far as a successor must know, or may have. request: the one that has done
- * it; NULL: none. */
+/* Saves the session, which may have changed in a way that a successor must know. request: the one
+ * that changed it, or NULL. */
 void progress_session(struct conn *c, const struct resp_request *request);
-/* The request has to wait, and has no reply yet: a successor asks it again. */
+/* The request blocks, and has no reply yet: a successor runs it again. */
 void progress_wait(struct conn *c, const struct resp_request *request);
-/* What was read is no request: nobody else is to read it again. */
+/* A successor must close the connection, for example because its input is not a request. */
 void progress_ends(struct conn *c);
-/* Bytes before its input were no request: they count as done (progress_consumed). */
+/* Counts consumed bytes that were not a request as done (progress_consumed). */
 void progress_pass_over(struct conn *c);
 /* The connection closes, */
 void progress_close(struct conn *c);
-/* or another worker goes on with it. */
+/* or another worker continues it. */
 void progress_leave(struct conn *c);
-/* It may hear for others from now on (clients/tracking_redirect.h). */
+/* The client may receive others' invalidations from now on (clients/tracking_redirect.h). */
 void progress_hears(struct conn *c);
-/* Replies that the client is slow to read make room behind them, where a successor finds them. */
+/* Moves unsent replies to the start of a new shared buffer, to make room after them. */
 void progress_move_up(struct conn *c);
-/* Regular work: positions wrap, so the session's place must not fall behind by half of what they can
- * tell. It does while a client only listens, or says nothing that changes its session. */
+/* Regular work. Positions wrap, so the session's place must not lag by half of their range. It lags
+ * while a client only receives messages, or sends nothing that changes its session. */
 void progress_keep_up(struct conn *c);
 /* Copies all that the connection has in private memory into the table's file: input, session and
- * replies. The worker must not serve it afterwards. Without memory for a copy, the successor closes it. */
+ * replies. The worker must not serve it afterwards. Without memory for a copy, the successor closes
+ * it. */
 void progress_save(struct conn *c);
-/* The same for the session alone, if its words had no piece. On success its `ends` becomes 0. */
+/* The same for the session alone, if its text had no shared buffer. On success its `ends` becomes
+ * 0. */
 void progress_save_session(struct conn *c);
 /* Would that succeed, given the memory? */
 bool progress_can_save_session(const struct conn *c);
 
-/* ---- replies that have outgrown their piece ----
+/* ---- replies that have outgrown their shared buffer ----
  *
  * Large replies are made in private memory, which is several times faster to fill than shared
- * memory, and most of them leave at once. If a client is slow to read them, the worker copies them
- * into the connection table's file (conn_table_spill), each byte at its position in the stream of
- * replies. The record's word `out` then is CONN_SPILLED and the position up to which the copy is
- * complete. A successor goes on with the connection if that covers all replies that were made.
+ * memory, and most of them are sent at once. If a client is slow to read them, the worker copies
+ * them into the connection table's file (conn_table_spill), each byte at its position in the stream
+ * of replies. The record's word `out` then is CONN_SPILLED and the position up to which the copy is
+ * complete. A successor continues the connection if that covers all replies that were made.
  *
  * The worker copies in its regular work, ten times a second, and at most 32 MB each time, so that
  * its other clients do not wait long.
@@ -66,7 +69,7 @@ bool progress_can_save_session(const struct conn *c);
 /* The socket has taken what it can. Copies a short rest at once, and frees a copy that is no longer
  * needed. */
 void progress_spill_after_flush(struct conn *c);
-/* Regular work: copies more, and frees the copy of what has left. */
+/* Regular work: copies more, and frees the copy of what is sent. */
 void progress_spill_step(struct conn *c);
 /* Frees the copy, if the connection has one. */
 void progress_spill_end(struct conn *c);
@@ -87,7 +90,7 @@ progress_place(const struct conn *c)
     return (uint64_t)made << 32 | c->done;
 }
 
-/* How far it is now. */
+/* Stores the connection's current position in its record. */
 static inline void
 progress_note(struct conn *c)
 {
@@ -99,11 +102,11 @@ progress_note(struct conn *c)
     atomic_store_explicit(&r->place, progress_place(c), memory_order_release);
 }
 
-/* Something will be written for the client: there is memory for it, which the record names. */
+/* Call it before writing a reply: it takes a buffer, and names it in the record. */
 static inline void
 progress_replies(struct conn *c)
 {
-    if (c->out.len > 0) /* behind what it names already */
+    if (c->out.len > 0) /* the record already names the buffer */
         return;
     if (c->out.cap == 0)
         rooms_take(&c->worker->rooms, &c->out);
@@ -112,7 +115,7 @@ progress_replies(struct conn *c)
             memory_order_release);
 }
 
-/* Its input has room for a read. */
+/* Names the input buffer in the record, before a read. */
 static inline void
 progress_input(struct conn *c)
 {
@@ -122,7 +125,7 @@ progress_input(struct conn *c)
             memory_order_release);
 }
 
-/* All that has left its input is dealt with, also what was no request (empty lines). */
+/* Counts all consumed input as done, also bytes that were not a request (empty lines). */
 static inline void
 progress_consumed(struct conn *c)
 {
@@ -130,8 +133,8 @@ progress_consumed(struct conn *c)
         progress_pass_over(c);
 }
 
-/* The client is about to be given so many bytes that it did not ask for. What is given of a letter that
- * stays in the mailbox meanwhile can be cut off (inbox.h). */
+/* Call it before pushing `bytes` to the client. While the message stays in the mailbox, a successor
+ * can truncate the pushed bytes (inbox.h). */
 static inline void
 progress_give(struct conn *c, size_t bytes)
 {
@@ -147,7 +150,7 @@ progress_give(struct conn *c, size_t bytes)
     SHM_POINT();
 }
 
-/* It has them. If it waits for data, it does so still. */
+/* Call it after the push. A blocked client stays blocked. */
 static inline void
 progress_given(struct conn *c)
 {
@@ -158,7 +161,7 @@ progress_given(struct conn *c)
     SHM_POINT();
 }
 
-/* Its requests run from now on, */
+/* The connection's requests begin to run. */
 static inline void
 progress_begin(struct conn *c)
 {
@@ -175,8 +178,8 @@ progress_begin(struct conn *c)
     atomic_store_explicit(&c->worker->shared->running, m->fd + 1, memory_order_release);
 }
 
-/* or no longer; those up to the mark have run. A script beside which they ran goes on (beside.h): a death
- * is its request's. */
+/* They stop; those up to the mark have run. If they ran during a slow script (beside.h), a death
+ * counts against the script's request again. */
 static inline void
 progress_end(struct conn *c)
 {

@@ -1,4 +1,4 @@
-/* quiesce.c - see quiesce.h. */
+/* quiesce.c - runs a worker's steps before an upgrade (see quiesce.h). */
 #include "worker/quiesce.h"
 
 #include <poll.h>
@@ -16,8 +16,8 @@
 #define FINISH_MS 1000 /* for handshakes and commands, in all steps together */
 #define BEAT_MS 100    /* between two signs of life of a stopped worker */
 
-/* Is the connection in a short state that a successor could not continue, or has a client that
- * this worker took over yet to block again? */
+/* Is the connection in a brief state that a successor could not continue? Or was it taken over
+ * while blocked, and has not blocked again yet? */
 static bool
 is_unsettled(const struct conn *c)
 {

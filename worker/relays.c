@@ -1,4 +1,4 @@
-/* relays.c - see relays.h. */
+/* relays.c - opens and closes TLS relays for replicas (see relays.h). */
 #include "worker/relays.h"
 
 #include <stdlib.h>
@@ -11,11 +11,11 @@
 
 struct relay {
     struct worker *worker;
-    char peer[64]; /* the follower, for the log */
+    char peer[64]; /* the replica, for the log */
 };
 
 static void
-on_over(void *arg, struct tls_relay *t)
+on_relay_closed(void *arg, struct tls_relay *t)
 {
     struct relay *r = arg;
     const char *fault = tls_relay_fault(t);
@@ -28,14 +28,14 @@ on_over(void *arg, struct tls_relay *t)
 
 /* The hook keep_tls. */
 static bool
-begin(void *arg, struct session *s)
+relay_open(void *arg, struct session *s)
 {
     struct worker *w = arg;
     struct relay *r = malloc(sizeof *r);
     struct tls_socket *own = NULL;
     SSL *ssl = NULL;
     bool left = r && tls_leave(s->client, &ssl, &own);
-    if (!left || !tls_relay_open(w->loop, ssl, own, s->fd, &s->fd, on_over, r)) {
+    if (!left || !tls_relay_open(w->loop, ssl, own, s->fd, &s->fd, on_relay_closed, r)) {
         SSL_free(ssl);
         tls_socket_free(own);
         free(r);
@@ -50,5 +50,5 @@ begin(void *arg, struct session *s)
 void
 relays_start(struct worker *w)
 {
-    w->engine.hooks.keep_tls = begin;
+    w->engine.hooks.keep_tls = relay_open;
 }

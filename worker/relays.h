@@ -1,5 +1,7 @@
-/* relays.h - followers that came to the port for TLS: the replicator serves them as all others, and
- * the worker, whose TLS session cannot be handed over, stays between (replica/tls_relay.h).
+/* relays.h - relays between the replicator and replicas that connect to the TLS port.
+ *
+ * The replicator serves them like all other replicas. A TLS session cannot be handed over, so the
+ * worker stays in between (replica/tls_relay.h).
  *
  * Process: worker. Locks: none. Crash: as tls_relay.h says.
  */

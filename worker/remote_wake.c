@@ -1,4 +1,4 @@
-/* remote_wake.c - see remote_wake.h. */
+/* remote_wake.c - watches the sockets to other servers (see remote_wake.h). */
 #include "worker/remote_wake.h"
 
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* spread.c - see spread.h. */
+/* spread.c - computes the width, and plans moves (see spread.h). */
 #include "worker/spread.h"
 
 #include <sys/param.h>
@@ -16,7 +16,7 @@
 #define WAKERS 8u        /* moves that are planned for clients that were idle in the last tick */
 
 static bool
-has_helper(const struct spread_view *v)
+has_spare_worker(const struct spread_view *v)
 {
     for (unsigned i = 0; i < v->width && v->self < v->width; i++)
         if (v->worker[i].ready && v->worker[i].load <= TARGET)
@@ -25,7 +25,7 @@ has_helper(const struct spread_view *v)
 }
 
 static unsigned
-narrow(struct spread *s, const struct spread_view *v)
+narrowed_width(struct spread *s, const struct spread_view *v)
 {
     unsigned least = 1;
     for (unsigned i = 0; i < v->workers; i++) {
@@ -47,17 +47,17 @@ next_width(struct spread *s, const struct spread_view *v)
     s->full_ticks = self->load >= SPREAD_FULL && self->active > 1 ? s->full_ticks + 1 : 0;
     s->running_ticks = s->full_ticks > 0 && v->cpu >= SPREAD_FULL ? s->running_ticks + 1 : 0;
     bool lasts = s->running_ticks >= FULL_TICKS || s->full_ticks >= WAITING_TICKS;
-    bool widens = lasts && !has_helper(v);
+    bool widens = lasts && !has_spare_worker(v);
     if (widens || s->width != v->width)
         s->ticks = s->load_sum = 0;
     if (widens)
         return MIN(self->load, v->cpu) >= SATURATED ? v->workers : MIN(2 * v->width, v->workers);
-    return v->self == 0 ? narrow(s, v) : v->width;
+    return v->self == 0 ? narrowed_width(s, v) : v->width;
 }
 
 /* The number of clients that bring this worker down to the mean. */
 static unsigned
-surplus(const struct spread_view *v, unsigned width)
+surplus_clients(const struct spread_view *v, unsigned width)
 {
     const struct spread_worker *self = &v->worker[v->self];
     unsigned sum = 0;
@@ -111,7 +111,7 @@ spread_tick(struct spread *s, const struct spread_view *v)
     if (v->self >= s->width)
         plan_moves(s, v, MIN(self->clients, self->active + WAKERS));
     else if (settled)
-        plan_moves(s, v, surplus(v, s->width));
+        plan_moves(s, v, surplus_clients(v, s->width));
     s->active = self->active;
     s->credit = 0;
     return s->width;

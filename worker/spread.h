@@ -1,5 +1,5 @@
-/* spread.h - how many workers a load needs, and which clients move: the rules, without any state
- * of the server. balance.h applies them.
+/* spread.h - decides how many workers a load needs, and which clients move. These rules use no
+ * state of the server; balance.h applies them.
  *
  * A worker with little to do sleeps and wakes for nearly every request, which costs more than the
  * request. So only the first `width` workers get clients. Ten times a second (a tick) every worker

@@ -1,4 +1,4 @@
-/* strays.c - see strays.h. */
+/* strays.c - finds orphaned sockets, and serves or closes them (see strays.h). */
 #include "worker/strays.h"
 
 #include <sys/socket.h>
@@ -26,9 +26,9 @@ is_half_closed(const struct worker *w, int fd)
     return conn_owner_state(owner) == CONN_CLOSING && conn_owner_slot(owner) == w->engine.slot;
 }
 
-/* A socket without a record is one only if an accept was broken off. */
+/* A socket without a record is an orphan only if an accept was interrupted. */
 static bool
-may_be_one(const struct worker *w, int fd, bool accepted)
+may_be_orphan(const struct worker *w, int fd, bool accepted)
 {
     const struct conn_sh *c = conn_table_at(fd);
     return c && ((accepted && atomic_load(&c->owner) == CONN_FREE) || is_half_closed(w, fd));
@@ -41,24 +41,25 @@ strays_begin(struct worker *w)
     struct strays *s = &w->strays;
     bool accepted = atomic_load(&w->shared->strays) != CONN_STRAY_NONE;
     int end = conn_table_highest() +
-        (int)SHM_SLOTS_MAX; /* one may be newer than all that are known */
+        (int)SHM_SLOTS_MAX; /* an orphan may lie above all known ones */
     s->n = 0;
     for (int fd = 0; fd <= end && s->n < STRAYS_MAX; fd++) {
-        if (!may_be_one(w, fd, accepted) || !conn_table_is_client(fd))
+        if (!may_be_orphan(w, fd, accepted) || !conn_table_is_client(fd))
             continue;
         s->one[s->n].fd = fd;
         s->one[s->n++].cookie = cookie_of(fd);
     }
-    /* behind the look: whoever had accepted one of them by then, and not written it down, is still at it */
+    /* This follows the search: a process that has accepted a candidate and not recorded it still
+     * has an odd count. */
     for (unsigned slot = 0; slot <= SHM_SLOTS_MAX; slot++)
         s->accepts[slot] = atomic_load(&t->slot[slot].accepts);
     strays_look(w);
 }
 
-/* Has everybody who accepted a connection then written it down? A dead one never will: his successor
- * looks for it, too. */
+/* Has every process that was accepting then recorded its connection? A dead one never will, and its
+ * successor searches too. */
 static bool
-others_are_done(const struct worker *w)
+accepts_are_recorded(const struct worker *w)
 {
     const struct conn_table_sh *t = conn_table();
     const struct strays *s = &w->strays;
@@ -74,7 +75,7 @@ strays_look(struct worker *w)
 {
     struct strays *s = &w->strays;
     uint32_t kind = atomic_load(&w->shared->strays);
-    if (s->n > 0 && !others_are_done(w))
+    if (s->n > 0 && !accepts_are_recorded(w))
         return;
     while (s->n > 0) {
         int fd = s->one[--s->n].fd;

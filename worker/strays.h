@@ -1,12 +1,12 @@
-/* strays.h - sockets that a dead worker left without an owner: one that it had accepted and not yet
- * written down, and one that it was about to close.
+/* strays.h - finds sockets that a dead worker left without an owner: one that it had accepted and
+ * not yet recorded, and one that it was about to close.
  *
- * A socket without a record may also be one that another worker accepts at this moment, and a number
- * that was being closed may be somebody else's by now. So what is found counts only when everybody who
- * accepted meanwhile has written his down, and when it still is the same socket, which the kernel's
- * number for it tells (SO_COOKIE, socket(7)).
+ * Another worker may be accepting a socket without a record at this moment, and a descriptor that
+ * was being closed may have been reused. So a candidate counts only after all concurrent accepts
+ * are recorded, and if it is still the same socket. The kernel's number for it shows that
+ * (SO_COOKIE, socket(7)).
  *
- * Process: worker. Locks: none. Crash: the next successor looks again.
+ * Process: worker. Locks: none. Crash: the next successor searches again.
  */
 #ifndef KVSTASH_WORKER_STRAYS_H
 #define KVSTASH_WORKER_STRAYS_H
@@ -16,21 +16,21 @@
 
 #include "shm/shm_layout.h"
 
-#define STRAYS_MAX 64u /* sockets looked at closer */
+#define STRAYS_MAX 64u /* candidates of one search */
 
 struct strays {
-    unsigned n; /* 0: nothing is looked for */
+    unsigned n; /* 0: no search is under way */
     struct {
         int fd;
         uint64_t cookie;
     } one[STRAYS_MAX];
-    uint32_t accepts[SHM_SLOTS_MAX + 1]; /* as they were then */
+    uint32_t accepts[SHM_SLOTS_MAX + 1]; /* at the time of the search */
 };
 
 struct worker;
-/* This worker's predecessor may have left some. */
+/* Lists the candidates that this worker's predecessor may have left. */
 void strays_begin(struct worker *w);
-/* Serves or closes what is certain by now; from the regular work until nothing is left. */
+/* Serves or closes the candidates once they are certain. Regular work, until none is left. */
 void strays_look(struct worker *w);
 
 #endif

@@ -1,4 +1,4 @@
-/* sweep.c - see sweep.h. */
+/* sweep.c - goes through the queues of active and idle connections (see sweep.h). */
 #include "worker/sweep.h"
 
 #include <sys/param.h>
@@ -10,7 +10,7 @@
 #define IDLE_LEAST 4u
 
 static void
-look_at_first(struct worker *w, struct sweep_queue *queue, size_t most, ev_tstamp timeout)
+check_queue_front(struct worker *w, struct sweep_queue *queue, size_t most, ev_tstamp timeout)
 {
     const ev_tstamp now = worker_now(w);
     for (size_t n = MIN(most, queue->count); n > 0 && queue->count > 0; n--) {
@@ -45,9 +45,9 @@ sweep_cron(struct worker *w)
         begin_round(w);
     const size_t active = MIN(s->left, MAX(s->active.count / CRONS_A_SECOND, ACTIVE_LEAST));
     s->left -= active;
-    look_at_first(w, &s->active, active, timeout);
-    /* Each that times out shortens the queue, so its length would be too low a measure. */
+    check_queue_front(w, &s->active, active, timeout);
+    /* Each timeout shortens the queue, so its current length would give too low a rate. */
     s->idle_most = s->idle.count > 0 ? MAX(s->idle_most, s->idle.count) : 0;
-    look_at_first(
+    check_queue_front(
         w, &s->idle, IDLE_LEAST + (timeout > 0 ? s->idle_most / CRONS_A_SECOND : 0), timeout);
 }

@@ -1,8 +1,8 @@
-/* sweep.h - the regular look at connections (conn_cron), at a cost that idle ones do not raise.
+/* sweep.h - checks connections regularly (conn_cron), at a cost that idle ones do not raise.
  *
- * A connection is in one of two queues. Any input or output makes it active, and the worker looks
- * at each active one at least once a second. One that time cannot change any more becomes idle. The
- * worker looks at a few of these in turn, or with `timeout` at each once a second.
+ * A connection is in one of two queues. Any input or output makes it active, and the worker checks
+ * each active one at least once a second. One that time cannot change any more becomes idle. The
+ * worker checks a few of these in turn, or with `timeout` each once a second.
  *
  * Process: worker. Locks: none. Crash: private memory.
  */

@@ -1,7 +1,7 @@
-/* takeover.c - see takeover.h.
+/* takeover.c - restores a dead worker's connections (see takeover.h).
  *
- * First each connection is judged, which tells which pieces of memory are somebody's; then those that
- * go on are made anew. Source of the counts: tcp(7), struct tcp_info in linux/tcp.h.
+ * The worker first decides which connections it can continue, which also shows which shared buffers
+ * are in use. Then it restores them. Source of the counts: tcp(7), struct tcp_info in linux/tcp.h.
  */
 #include "worker/takeover.h"
 
@@ -44,16 +44,15 @@
 #include "worker/transit.h"
 #include "worker/turn.h"
 
-#define TRIES_MAX 4u   /* successors that may die over it */
+#define TRIES_MAX 4u   /* successors that may die during one takeover */
 #define CRASHES_MAX 5u /* faults of the program within a while */
 #define CRASHES_MS 10000
-#define DEATHS_MAX                                                                                 \
-    3u /* at one request, by signals from outside: two may be chance, when workers die often */
-#define COUNT_TRIES 1000 /* looks at a socket whose client goes on sending */
+#define DEATHS_MAX 3u    /* kills at one request; two may be chance */
+#define COUNT_TRIES 1000 /* while the client keeps sending */
 #define TCP_ESTABLISHED 1
 #define TCP_CLOSE_WAIT 8
 
-/* What a session keeps, of its flags. */
+/* The flags that a restored session keeps. */
 #define KEPT_FLAGS                                                                                 \
     (SESSION_AUTHENTICATED | SESSION_CLOSE_AFTER_REPLY | SESSION_NO_EVICT | SESSION_NO_TOUCH |     \
         SESSION_REPLY_OFF | SESSION_REPLY_SKIP_NEXT | SESSION_REPLY_SKIP | SESSION_READONLY |      \
@@ -62,16 +61,16 @@
 
 struct takeover {
     struct worker *worker;
-    bool none;    /* nobody goes on */
+    bool none;    /* all connections must close */
     bool crashed; /* by a fault of the program, */
     int running;  /* when this connection's requests ran; -1: none did */
     unsigned on, busy, closed;
-    int *queue; /* the descriptors that go on; NULL: there is no memory to sort them */
+    int *queue; /* the descriptors to restore; NULL: no memory to sort them */
     unsigned queued;
     bool taken[CONN_PIECES];
 };
 
-/* ---- how far a connection is ---------------------------------------------------------------------- */
+/* ---- how far a connection is ----------------------------------------------------------------- */
 
 static struct conn_session_sh *
 session_of(int fd)
@@ -79,7 +78,7 @@ session_of(int fd)
     return conn_table_session(fd, atomic_load(&conn_table_of(fd)->session));
 }
 
-/* Needs its counts. */
+/* Needs the connection's byte counts. */
 static uint64_t
 place_of(int fd)
 {
@@ -88,16 +87,16 @@ place_of(int fd)
         atomic_load(&c->place), session_of(fd)->place, (uint32_t)atomic_load(&c->counted));
 }
 
-/* Does its client wait for data? Asked again by a successor, the command may have found some at once: then
- * there are newer replies than the session knows of. */
+/* Is its client blocked? When a successor ran the command again, it may have found data at once.
+ * Then the record has newer replies than the session. */
 static bool
-waits(int fd)
+is_blocked(int fd)
 {
     const struct conn_session_sh *s = session_of(fd);
     return (s->marks & CONN_WAITS) && place_of(fd) == s->place;
 }
 
-/* What was read and sent is counted by the kernel for TCP: until nothing has moved between two looks. */
+/* The kernel counts the bytes of a TCP socket. This repeats until two readings agree. */
 static bool
 count_tcp(int fd, uint32_t *read, uint32_t *sent)
 {
@@ -113,7 +112,7 @@ count_tcp(int fd, uint32_t *read, uint32_t *sent)
         if (now.tcpi_bytes_received != before.tcpi_bytes_received ||
             now.tcpi_bytes_acked != before.tcpi_bytes_acked || now.tcpi_state != before.tcpi_state)
             continue;
-        bool ended = now.tcpi_state == TCP_CLOSE_WAIT; /* which counts as a byte */
+        bool ended = now.tcpi_state == TCP_CLOSE_WAIT; /* the FIN counts as a byte */
         *read = (uint32_t)now.tcpi_bytes_received - (uint32_t)unread - ended;
         *sent = (uint32_t)now.tcpi_bytes_acked + (uint32_t)unacked;
         return ended || now.tcpi_state == TCP_ESTABLISHED;
@@ -121,9 +120,10 @@ count_tcp(int fd, uint32_t *read, uint32_t *sent)
     return false;
 }
 
-/* The counts, which the record then has for both kinds of sockets. False: nobody knows them. */
+/* Gets the byte counts; the record then has them for both kinds of sockets. False: they are
+ * unknown. */
 static bool
-count(int fd, uint32_t *read, uint32_t *sent)
+count_socket_bytes(int fd, uint32_t *read, uint32_t *sent)
 {
     struct conn_sh *c = conn_table_of(fd);
     uint64_t counted = atomic_load(&c->counted);
@@ -139,10 +139,10 @@ count(int fd, uint32_t *read, uint32_t *sent)
     return counted != CONN_MOVES;
 }
 
-/* The journal notes of the last requests whose effects have committed; they may be newer than what the
- * records say. */
+/* The journal notes the last requests that have committed. These notes may be newer than the
+ * records. */
 static void
-take_notes(const struct heritage *h, unsigned slot)
+apply_journal_notes(const struct heritage *h, unsigned slot)
 {
     struct shm_journal_sh *j = shm_region_journal(h->region, slot);
     for (unsigned i = 0; i < 2; i++) {
@@ -155,11 +155,11 @@ take_notes(const struct heritage *h, unsigned slot)
         if (note >> 32 == atomic_load(&j->undone) || conn_owner_state(owner) != CONN_OPEN ||
             conn_owner_slot(owner) != slot)
             continue;
-        if (count(fd, &read, &sent))
+        if (count_socket_bytes(fd, &read, &sent))
             atomic_store(
                 &c->place, conn_newest(place_of(fd), atomic_load(&j->note[i].place), read));
         else
-            session_of(fd)->ends = 1; /* nobody knows what the note means */
+            session_of(fd)->ends = 1; /* the note is useless without counts */
         SHM_POINT();
     }
     for (unsigned i = 0; i < 2; i++)
@@ -167,9 +167,9 @@ take_notes(const struct heritage *h, unsigned slot)
     SHM_POINT();
 }
 
-/* A reply that was on its way from the region (early.h): if all of it has left, its request has run. */
+/* If an early reply (early.h) was sent completely, its request has run. */
 static void
-take_early(unsigned slot)
+apply_early_reply(unsigned slot)
 {
     struct conn_slot_sh *s = &conn_table()->slot[slot];
     int fd = (int)atomic_load(&s->early_of) - 1;
@@ -177,27 +177,27 @@ take_early(unsigned slot)
     uint64_t place = atomic_load(&s->early);
     uint32_t owner = c ? atomic_load(&c->owner) : 0, read, sent;
     if (conn_owner_state(owner) == CONN_OPEN && conn_owner_slot(owner) == slot &&
-        count(fd, &read, &sent) && sent == (uint32_t)(place >> 32))
+        count_socket_bytes(fd, &read, &sent) && sent == (uint32_t)(place >> 32))
         atomic_store(&c->place, conn_newest(place_of(fd), place, read));
     SHM_POINT();
     atomic_store(&s->early_of, 0);
     SHM_POINT();
 }
 
-/* ---- what clients were given of a letter ---------------------------------------------------------- */
+/* ---- half-delivered messages ---- */
 
-/* No reply ends behind this place. */
+/* Limits the end of the replies to `made`. */
 static uint64_t
-cut(uint64_t place, uint32_t made)
+truncate_place(uint64_t place, uint32_t made)
 {
     bool behind = (int32_t)((uint32_t)(place >> 32) - made) > 0;
     return behind ? (uint64_t)made << 32 | (uint32_t)place : place;
 }
 
-/* The dead one gave its clients what a letter says, and has not taken the letter: it will be given to
- * them all again, so those who have it must not have it. Nothing of it has left. */
+/* The dead worker pushed a message to clients, and did not take it from the mailbox. All clients
+ * will get it again, so this removes it from their replies. None of it was sent. */
 static void
-cut_letter(const struct worker *w, unsigned slot)
+truncate_half_delivered(const struct worker *w, unsigned slot)
 {
     uint32_t letter = conn_letter(shm_mail_front(w->heritage->region, slot)), read, sent;
     for (int fd = 0; fd <= conn_table_highest(); fd++) {
@@ -207,23 +207,23 @@ cut_letter(const struct worker *w, unsigned slot)
         if (heard >> 32 != letter || conn_owner_state(owner) != CONN_OPEN ||
             conn_owner_slot(owner) != slot)
             continue;
-        if (!count(fd, &read, &sent) || (int32_t)((uint32_t)heard - sent) < 0)
-            continue; /* it goes; or it is another letter: their numbers come again after 32 GB */
-        atomic_store(&c->place, cut(atomic_load(&c->place), (uint32_t)heard));
+        if (!count_socket_bytes(fd, &read, &sent) || (int32_t)((uint32_t)heard - sent) < 0)
+            continue; /* it closes, or message numbers have wrapped (32 GB) */
+        atomic_store(&c->place, truncate_place(atomic_load(&c->place), (uint32_t)heard));
         SHM_POINT();
-        session_of(fd)->place = cut(session_of(fd)->place, (uint32_t)heard);
+        session_of(fd)->place = truncate_place(session_of(fd)->place, (uint32_t)heard);
         SHM_POINT();
     }
 }
 
-/* One client less; takeover_count has counted it in. */
+/* takeover_count has counted this client. */
 static void
-count_out(struct worker *w)
+uncount_client(struct worker *w)
 {
     atomic_fetch_sub(&w->engine.control->slot[w->engine.slot].clients, 1);
 }
 
-/* ---- who goes on ------------------------------------------------------------------------------------ */
+/* ---- which connections can be restored ---- */
 
 static bool
 is_killed(int fd)
@@ -233,15 +233,15 @@ is_killed(int fd)
 
 /* Is its request to blame for the death? */
 static bool
-is_deadly(struct takeover *t, int fd, bool unfinished)
+caused_death(struct takeover *t, int fd, bool unfinished)
 {
     struct conn_sh *c = conn_table_of(fd);
     uint32_t done = (uint32_t)place_of(fd), deaths = atomic_load(&c->deaths);
     if (t->crashed)
-        return unfinished && (t->running == fd || t->running < 0); /* or in reading what it says */
+        return unfinished && (t->running == fd || t->running < 0); /* or in parsing its input */
     if (t->running != fd || !unfinished)
         return false;
-    /* the master kills workers whose requests hold up the server's end: they do not run again */
+    /* The master kills workers whose requests delay a shutdown. Those requests do not run again. */
     if (atomic_load(&t->worker->engine.control->persist.refuse_writes) & PERSIST_REFUSE_ENDING)
         return true;
     deaths = atomic_load(&c->died_at) == done ? deaths + 1 : 1;
@@ -250,9 +250,9 @@ is_deadly(struct takeover *t, int fd, bool unfinished)
     return deaths >= DEATHS_MAX;
 }
 
-/* Marks the piece that a word names, whose bytes are these. False: they are not there. */
+/* Marks as in use the shared buffer that a word names. False: it does not hold these bytes. */
 static bool
-keep_piece(struct takeover *t, uint64_t word, uint32_t from, uint32_t to)
+reserve_buffer(struct takeover *t, uint64_t word, uint32_t from, uint32_t to)
 {
     struct buf b;
     if (from == to || transit_has(word))
@@ -263,41 +263,41 @@ keep_piece(struct takeover *t, uint64_t word, uint32_t from, uint32_t to)
     return true;
 }
 
-/* The same for records that were not opened, or not sent. */
+/* The same for TLS records that were not decrypted, or not sent. */
 static bool
-keep_records(struct takeover *t, int fd)
+reserve_tls_buffers(struct takeover *t, int fd)
 {
     struct tls13_need need[2];
     tls13_needs(fd, need);
-    return keep_piece(t, need[0].word, need[0].from, need[0].to) &&
-        keep_piece(t, need[1].word, need[1].from, need[1].to);
+    return reserve_buffer(t, need[0].word, need[0].from, need[0].to) &&
+        reserve_buffer(t, need[1].word, need[1].from, need[1].to);
 }
 
 static bool
-can_go_on(struct takeover *t, int fd)
+can_restore(struct takeover *t, int fd)
 {
     const struct conn_sh *c = conn_table_of(fd);
     const struct conn_session_sh *s = session_of(fd);
     uint32_t read, sent, once = atomic_load(&c->once);
-    if (t->none || s->ends || is_killed(fd) || !count(fd, &read, &sent))
+    if (t->none || s->ends || is_killed(fd) || !count_socket_bytes(fd, &read, &sent))
         return false;
     uint64_t place = place_of(fd);
     uint32_t done = (uint32_t)place, made = (uint32_t)(place >> 32);
-    bool unfinished = read != done || waits(fd);
-    if ((once && once - done - 1 < read - done) || is_deadly(t, fd, unfinished))
+    bool unfinished = read != done || is_blocked(fd);
+    if ((once && once - done - 1 < read - done) || caused_death(t, fd, unfinished))
         return false;
     if (s->piece && s->piece != TRANSIT)
         t->taken[(s->piece - 1) % CONN_PIECES] = true;
     uint64_t out = atomic_load(&c->out);
-    return keep_piece(t, atomic_load(&c->in), done, read) &&
-        (progress_spill_covers(out, made) || keep_piece(t, out, sent, made)) &&
-        (!(s->flags & SESSION_TLS) || keep_records(t, fd));
+    return reserve_buffer(t, atomic_load(&c->in), done, read) &&
+        (progress_spill_covers(out, made) || reserve_buffer(t, out, sent, made)) &&
+        (!(s->flags & SESSION_TLS) || reserve_tls_buffers(t, fd));
 }
 
-/* ---- sessions ----------------------------------------------------------------------------------------- */
+/* ---- sessions -------------------------------------------------------------------------------- */
 
-/* MULTI keeps the command, or it changes the session and nothing else. So it runs without the process's
- * transaction, in the midst of which a script may be (beside.h). */
+/* MULTI queues the command, or it changes only the session. So it runs without the process's
+ * transaction, which a slow script may be using (beside.h). */
 static bool
 run_command(struct conn *c, const struct resp_request *request)
 {
@@ -317,7 +317,7 @@ run_command(struct conn *c, const struct resp_request *request)
     return ok;
 }
 
-/* Runs a request that makes a part of the session anew. */
+/* Runs a request that restores a part of the session. */
 static bool
 run_saved(struct conn *c, const struct resp_request *request)
 {
@@ -325,16 +325,16 @@ run_saved(struct conn *c, const struct resp_request *request)
     enum saved_result taken = c->session.multi ? SAVED_OTHER : saved_take(e, &c->session, request);
     if (taken != SAVED_OTHER)
         return taken == SAVED_TAKEN;
-    struct exec_keys outer = exec_keys_enter(&e->exec); /* a script may be using the room */
+    struct exec_keys outer = exec_keys_enter(&e->exec); /* a script may be using it */
     bool ok = run_command(c, request);
     exec_keys_leave(&e->exec, outer);
     return ok;
 }
 
-/* A command that waited is the client's next request again, before what came behind it. Where that
- * cannot be written down, the session still tells it. */
+/* Puts the blocked command back in front of the client's input. If the record cannot name that
+ * input, the saved session still has the command. */
 static bool
-ask_again(struct conn *c, const char *bytes, size_t n)
+requeue_blocked_request(struct conn *c, const char *bytes, size_t n)
 {
     struct buf next, old = c->in;
     buf_init(&next);
@@ -352,7 +352,7 @@ ask_again(struct conn *c, const char *bytes, size_t n)
     return true;
 }
 
-/* asked: the last one is what the client has waited with, or waits with still. */
+/* asked: the last request is the one on which the client blocked, or still blocks. */
 static bool
 run_all_saved(struct conn *c, const char *bytes, size_t n, bool asked)
 {
@@ -367,8 +367,9 @@ run_all_saved(struct conn *c, const char *bytes, size_t n, bool asked)
     while (ok && resp_parse(&parser, &b, &limits, &request) == RESP_PARSE_REQUEST) {
         if (!asked || request.bytes < buf_pending(&b))
             ok = run_saved(c, &request);
-        else if (waits(c->session.fd)) /* who has left would be given data, too */
-            ok = !waiting_has_gone(&c->session) && ask_again(c, buf_head(&b), request.bytes);
+        else if (is_blocked(c->session.fd)) /* a client that has left must not get data */
+            ok = !waiting_has_gone(&c->session) &&
+                requeue_blocked_request(c, buf_head(&b), request.bytes);
         resp_parser_release(&parser, &b);
     }
     ok = ok && buf_pending(&b) == 0 && !buf_failed(&b);
@@ -377,9 +378,9 @@ run_all_saved(struct conn *c, const char *bytes, size_t n, bool asked)
     return ok;
 }
 
-/* He may have been deleted since, and another one have his name. */
+/* The user may have been deleted since, and another one may have its name. */
 static bool
-log_in(struct conn *c, const char *name, uint64_t number)
+restore_user(struct conn *c, const char *name, uint64_t number)
 {
     struct engine *e = &c->worker->engine;
     struct acl_user *u = name[0] ? acl_users_take(e, name, strlen(name)) : NULL;
@@ -391,9 +392,9 @@ log_in(struct conn *c, const char *name, uint64_t number)
     return true;
 }
 
-/* His rights may have changed since. */
+/* The user's rights may have changed since. */
 static bool
-may_listen(const struct conn *c)
+may_keep_subscriptions(const struct conn *c)
 {
     struct engine *e = &c->worker->engine;
     const struct session *s = &c->session;
@@ -406,9 +407,9 @@ may_listen(const struct conn *c)
     return may;
 }
 
-/* The words that progress.c has written. */
+/* Reads the text that progress.c has written. */
 static bool
-take_words(struct conn *c, struct conn_session_sh *s)
+restore_session_text(struct conn *c, struct conn_session_sh *s)
 {
     const char *text = s->text;
     if (s->piece) {
@@ -425,11 +426,12 @@ take_words(struct conn *c, struct conn_session_sh *s)
         return false;
     c->session.name = name[0] ? strdup(name) : NULL;
     const char *requests = name + strlen(name) + 1;
-    return log_in(c, text, s->user) && (!name[0] || c->session.name) &&
+    return restore_user(c, text, s->user) && (!name[0] || c->session.name) &&
         run_all_saved(c, requests, (size_t)(end - requests), s->marks & CONN_WAITS);
 }
 
-/* Replies that may have waited for the disk or for followers wait for all that was written so far. */
+/* Replies that may have waited for the disk or for replicas wait for all that was written so
+ * far. */
 static void
 hold_again(struct conn *c)
 {
@@ -442,17 +444,18 @@ hold_again(struct conn *c)
     s->wrote = true;
     if (e->exec.log_always)
         s->durable = newest;
-    /* also if this server leads no more: then nothing confirms them */
+    /* also if this server is no longer a primary: then nothing confirms them */
     if (quorum_applies(e, s))
         session_await_quorum(s, newest);
     s->needs_setting = true; /* the client may have opted out only after some of them */
 }
 
-/* ---- going on ------------------------------------------------------------------------------------------- */
+/* ---- restoring ---- */
 
-/* Its bytes, where the dead one had them. False: no memory for those that have to be copied. */
+/* Finds the connection's bytes where the dead worker had them. False: no memory for those that must
+ * be copied. */
 static bool
-take_bytes(struct conn *c, uint64_t place)
+restore_buffers(struct conn *c, uint64_t place)
 {
     struct pieces *p = &c->worker->pieces;
     uint64_t counted = atomic_load(&c->record->counted);
@@ -475,9 +478,9 @@ take_bytes(struct conn *c, uint64_t place)
     return true;
 }
 
-/* A commit behind what was written of the session was EXEC's: in MULTI no other command runs. */
+/* A commit after the saved session's place was EXEC's: in MULTI no other command runs. */
 static bool
-take_transaction(struct conn *c, const struct conn_session_sh *s)
+restore_transaction(struct conn *c, const struct conn_session_sh *s)
 {
     struct engine *e = &c->worker->engine;
     if (c->session.multi && (int32_t)(c->done - (uint32_t)s->place) > 0) {
@@ -492,15 +495,15 @@ take_transaction(struct conn *c, const struct conn_session_sh *s)
 }
 
 static bool
-restore(struct conn *c, struct conn_session_sh *s)
+restore_session(struct conn *c, struct conn_session_sh *s)
 {
     c->queued = -1;
     c->wait = s->wait;
     c->session.db = s->db;
     c->session.resp = (int)s->resp;
     c->session.last_command = moving_take_command(s);
-    if (!take_words(c, s) || !take_transaction(c, s) || !subscriptions_are_told(&c->session) ||
-        !may_listen(c))
+    if (!restore_session_text(c, s) || !restore_transaction(c, s) ||
+        !subscriptions_are_told(&c->session) || !may_keep_subscriptions(c))
         return false;
     if (c->session.next.once && c->done != (uint32_t)s->place) /* that request has run */
         memset(&c->session.next, 0, sizeof c->session.next);
@@ -511,7 +514,7 @@ restore(struct conn *c, struct conn_session_sh *s)
     return true;
 }
 
-/* Has it brought something from another worker? */
+/* Has the connection brought bytes from another worker? */
 static bool
 in_transit(int fd)
 {
@@ -520,8 +523,8 @@ in_transit(int fd)
         ((session_of(fd)->flags & SESSION_TLS) && tls && transit_has(atomic_load(&tls->came)));
 }
 
-/* Gives back what a connection has brought that is about to be closed: its number may be another's then. Nobody
- * goes on with it if this process dies before. */
+/* Frees those bytes before the connection closes, because its descriptor may be reused then. If
+ * this process dies in between, its successor closes the connection. */
 static void
 drop_transit(int fd)
 {
@@ -529,41 +532,41 @@ drop_transit(int fd)
     transit_end(fd);
 }
 
-/* Closes a connection that this process has not made anew. */
+/* Closes a connection that this process has not restored. */
 static void
-give_up(struct takeover *t, int fd)
+close_unrestored(struct takeover *t, int fd)
 {
     session_of(fd)->ends = true; /* for the next successor, which would miss the copy */
     progress_spill_discard(fd);
     transit_end(fd);
     restoring_forget(t->worker->engine.control, session_of(fd)->id);
     conn_table_close(fd);
-    count_out(t->worker);
+    uncount_client(t->worker);
     t->closed++;
 }
 
 static void
-go_on(struct takeover *t, int fd)
+restore_connection(struct takeover *t, int fd)
 {
     struct worker *w = t->worker;
     struct conn_session_sh *s = session_of(fd);
     bool travels = in_transit(fd);
     atomic_fetch_add(&w->engine.region->slots[w->engine.slot].progress, 1); /* many take long */
     uint32_t flags = s->flags & KEPT_FLAGS;
-    if ((uint32_t)place_of(fd) != (uint32_t)s->place) /* it was for one request, which has run */
+    if ((uint32_t)place_of(fd) != (uint32_t)s->place) /* it applied to one request */
         flags &= ~(uint32_t)SESSION_REPLY_SKIP;
     accept_await_room(w);
     struct conn *c = conn_resume(w, fd, flags, s->id, s->created_ms);
     if (!c) {
-        give_up(t, fd);
+        close_unrestored(t, fd);
         return;
     }
     if (s->marks & CONN_PRIORITY)
         admission_give_priority(&w->engine, &c->session);
-    atomic_store(&c->record->heard, 0); /* it was cut, or is a letter to another worker */
-    /* it is listed before the look at its mark; pairs with clients_kill */
+    atomic_store(&c->record->heard, 0); /* it was truncated, or is another mailbox's */
+    /* The client is listed before its kill mark is read; pairs with clients_kill. */
     atomic_thread_fence(memory_order_seq_cst);
-    if (is_killed(fd) || !take_bytes(c, place_of(fd)) || !restore(c, s)) {
+    if (is_killed(fd) || !restore_buffers(c, place_of(fd)) || !restore_session(c, s)) {
         if (travels)
             drop_transit(fd);
         progress_ends(c);
@@ -595,8 +598,8 @@ takeover_was_answered(unsigned slot, uint64_t wait, bool again)
         uint32_t owner = atomic_load(&conn_table_of(fd)->owner);
         if (conn_owner_state(owner) == CONN_OPEN && conn_owner_slot(owner) == slot &&
             session_of(fd)->wait == wait) {
-            count(fd, &read, &sent);
-            bool answered = !waits(fd) && !(session_of(fd)->marks & CONN_WILL_WAIT);
+            count_socket_bytes(fd, &read, &sent);
+            bool answered = !is_blocked(fd) && !(session_of(fd)->marks & CONN_WILL_WAIT);
             session_of(fd)->ends |= !answered && !again;
             return answered;
         }
@@ -615,11 +618,12 @@ takeover_count(unsigned slot)
     return n;
 }
 
-/* ---- all of them ------------------------------------------------------------------------------------------- */
+/* ---- all connections ---- */
 
-/* The dead one's own descriptors are nobody's now, but what it has sent to other servers may be on its way. */
+/* The dead worker's own descriptors have no owner now, but requests that it sent to other servers
+ * may still arrive there. */
 static void
-close_own(unsigned slot)
+inherit_own_descriptors(unsigned slot)
 {
     for (int fd = 0; fd <= conn_table_highest(); fd++) {
         uint32_t owner = atomic_load(&conn_table_of(fd)->owner);
@@ -628,8 +632,8 @@ close_own(unsigned slot)
     }
 }
 
-/* The event loop does not tell its descriptor's number: so this stands in the place of the C library's
- * function. When the loop makes its instance anew, it has closed the old one. */
+/* libev does not reveal its descriptor, so this replaces the C library's function. When the loop
+ * creates a new instance, it has closed the old one. */
 int
 epoll_create1(int flags)
 {
@@ -654,13 +658,13 @@ takeover_begin(struct worker *w, unsigned slot)
     panic_mark(&w->shared->crashed);
     w->inherits = shm_mail_inherit(w->heritage->region, slot);
     if (w->inherits)
-        cut_letter(w, slot);
-    take_notes(w->heritage, slot);
-    take_early(slot);
-    close_own(slot);
+        truncate_half_delivered(w, slot);
+    apply_journal_notes(w->heritage, slot);
+    apply_early_reply(slot);
+    inherit_own_descriptors(slot);
 }
 
-/* Faults that come again and again may lie in what a connection has sent or is. */
+/* A connection's input or state may be the cause of repeated crashes. */
 static void
 judge_death(struct takeover *t)
 {
@@ -670,7 +674,7 @@ judge_death(struct takeover *t)
     t->running = (int)atomic_load(&s->running) - 1;
     t->none = atomic_fetch_add(&s->tries, 1) >= TRIES_MAX;
     if (!t->crashed) {
-        atomic_store(&s->running, 0); /* this death counts once, whoever dies over it */
+        atomic_store(&s->running, 0); /* so that the next successor does not count it again */
         return;
     }
     if (now - atomic_load(&s->crashes_ms) > CRASHES_MS) {
@@ -682,7 +686,7 @@ judge_death(struct takeover *t)
 
 /* Calls fn for each descriptor in a state that is this slot's. */
 static void
-each(struct takeover *t, enum conn_state state,
+each_in_state(struct takeover *t, enum conn_state state,
     void (*fn)(struct takeover *t, int fd, uint32_t owner))
 {
     unsigned slot = t->worker->engine.slot;
@@ -696,63 +700,64 @@ each(struct takeover *t, enum conn_state state,
 }
 
 static void
-judge(struct takeover *t, int fd, uint32_t owner)
+close_unless_restorable(struct takeover *t, int fd, uint32_t owner)
 {
     (void)owner;
-    if (!can_go_on(t, fd))
-        give_up(t, fd);
+    if (!can_restore(t, fd))
+        close_unrestored(t, fd);
 }
 
 /* When its client began to wait. Other clients come after all that wait. */
 static int64_t
-start_of(int fd)
+wait_start_of(int fd)
 {
     const struct conn_session_sh *s = session_of(fd);
-    return !waits(fd) ? INT64_MAX : s->marks & CONN_HAS_START ? s->start_ns : 0;
+    return !is_blocked(fd) ? INT64_MAX : s->marks & CONN_HAS_START ? s->start_ns : 0;
 }
 
 static int
-by_start(const void *a, const void *b)
+by_wait_start(const void *a, const void *b)
 {
     int one = *(const int *)a, other = *(const int *)b;
-    int64_t x = start_of(one), y = start_of(other);
+    int64_t x = wait_start_of(one), y = wait_start_of(other);
     return x != y ? (x > y) - (x < y) : one - other;
 }
 
 static void
-enqueue(struct takeover *t, int fd, uint32_t owner)
+queue_for_restore(struct takeover *t, int fd, uint32_t owner)
 {
     (void)owner;
     if (t->queue)
         t->queue[t->queued++] = fd;
     else
-        go_on(t, fd);
+        restore_connection(t, fd);
 }
 
-/* Requests run in this order, so data that came meanwhile go to the client that has waited longest. */
+/* Requests run in this order, so data that came meanwhile go to the client that has waited
+ * longest. */
 static void
 resume_in_order(struct takeover *t)
 {
     t->queue = calloc((size_t)conn_table_highest() + 1, sizeof *t->queue);
-    each(t, CONN_OPEN, enqueue);
+    each_in_state(t, CONN_OPEN, queue_for_restore);
     if (!t->queue)
         return;
-    qsort(t->queue, t->queued, sizeof *t->queue, by_start);
+    qsort(t->queue, t->queued, sizeof *t->queue, by_wait_start);
     for (unsigned i = 0; i < t->queued; i++)
-        go_on(t, t->queue[i]);
+        restore_connection(t, t->queue[i]);
     free(t->queue);
 }
 
 /* It was accepted, and nothing was read. */
 static void
-welcome(struct takeover *t, int fd, uint32_t owner)
+serve_new(struct takeover *t, int fd, uint32_t owner)
 {
     accept_found(t->worker, fd, owner & CONN_TLS);
 }
 
-/* On its way here, or from here to another worker, who may be faster. */
+/* The connection was on its way to or from this worker. The other worker may claim it first. */
 static void
-receive(struct takeover *t, int fd, uint32_t owner)
+claim_passed(struct takeover *t, int fd, uint32_t owner)
 {
     bool tls;
     (void)owner;
@@ -762,7 +767,7 @@ receive(struct takeover *t, int fd, uint32_t owner)
 
 /* The same for one that was served. */
 static void
-rejoin(struct takeover *t, int fd, uint32_t owner)
+claim_moved(struct takeover *t, int fd, uint32_t owner)
 {
     (void)owner;
     if (conn_table_join(fd))
@@ -775,7 +780,7 @@ takeover_one(struct worker *w, int fd)
     struct takeover t = {.worker = w};
     if (!is_killed(fd)) {
         const uint64_t id = session_of(fd)->id;
-        go_on(&t, fd);
+        restore_connection(&t, fd);
         if (t.closed > 0)
             log_notice("client id=%lu was closed when it moved to worker %u: memory is short, or "
                        "the client has lost its rights or its connection",
@@ -786,12 +791,12 @@ takeover_one(struct worker *w, int fd)
         drop_transit(fd);
     restoring_forget(w->engine.control, session_of(fd)->id);
     conn_table_close(fd);
-    count_out(w);
+    uncount_client(w);
 }
 
-/* An accept or a close that was broken off leaves a socket that has to be looked for. */
+/* An interrupted accept or close leaves an orphaned socket. */
 static void
-look_for_strays(struct worker *w)
+look_for_orphans(struct worker *w)
 {
     struct conn_slot_sh *s = w->shared;
     uint32_t accepts = atomic_load(&s->accepts);
@@ -803,7 +808,7 @@ look_for_strays(struct worker *w)
 }
 
 static void
-tell(const struct takeover *t, int64_t since_ns)
+log_takeover(const struct takeover *t, int64_t since_ns)
 {
     if (t->on + t->closed > 0)
         log_notice("worker %u took over %u connections from its predecessor, %u of them in the "
@@ -825,7 +830,7 @@ takeover_finish(struct worker *w)
     w->pieces.memory = memory;
     persist_look(&w->engine);
     t.none |= !subscriptions_begin_resume(&w->engine);
-    each(&t, CONN_OPEN, judge);
+    each_in_state(&t, CONN_OPEN, close_unless_restorable);
     pieces_begin(&w->pieces, memory, t.taken);
     rooms_begin(&w->rooms, &w->pieces);
     resume_in_order(&t);
@@ -837,10 +842,10 @@ takeover_finish(struct worker *w)
     atomic_store(&w->shared->running, 0);
     atomic_store(&w->shared->crashed, 0);
     SHM_POINT();
-    each(&t, CONN_PASSED, receive);
-    each(&t, CONN_MOVED, rejoin);
-    each(&t, CONN_NEW, welcome);
-    look_for_strays(w);
+    each_in_state(&t, CONN_PASSED, claim_passed);
+    each_in_state(&t, CONN_MOVED, claim_moved);
+    each_in_state(&t, CONN_NEW, serve_new);
+    look_for_orphans(w);
     atomic_store(&w->shared->tries, 0);
-    tell(&t, begun);
+    log_takeover(&t, begun);
 }

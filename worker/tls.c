@@ -1,11 +1,11 @@
-/* tls.c - OpenSSL between a connection's socket and its buffers (see tls.h).
+/* tls.c - connects OpenSSL to a connection's buffers (see tls.h).
  *
- * A BIO of our own gives it the bytes that were read, and takes those to be sent. In the handshake it
- * does not read ahead: the records behind that are whole for tls13.c. Later, each read is opened to its
- * end at once, so nothing that was understood ever waits inside OpenSSL.
+ * A BIO of our own gives OpenSSL the bytes that were read, and takes those to be sent. In the
+ * handshake OpenSSL does not read ahead, so the later records stay whole for tls13.c. Afterwards
+ * each read is decrypted completely, so no plain text waits inside OpenSSL.
  *
- * The context is made anew when the master has put something new into the vault, by the next
- * connection that begins; others keep theirs.
+ * When the master has changed the vault, the next new connection renews the context. Existing
+ * connections keep theirs.
  */
 #include "worker/tls.h"
 
@@ -30,8 +30,8 @@
 #define OPENSSL_BYTES 20480     /* that it holds for a silent connection: 15,000 to 25,000 */
 #define CIPHER_BYTES 2560       /* the same of the two ciphers of TLS 1.3: 1,200 to 2,600 */
 #define READ_BYTES (32u << 10)
-#define READ_MAX (256u << 10) /* where so much is known to come */
-#define RECORD_HANDSHAKE 22   /* the first byte of whoever speaks TLS */
+#define READ_MAX (256u << 10) /* if that much is known to follow */
+#define RECORD_HANDSHAKE 22   /* the first byte of a TLS client */
 
 struct tls {
     struct tls_vault *vault;  /* the master's */
@@ -78,7 +78,7 @@ on_ticket(SSL *ssl, unsigned char name[16], unsigned char *iv, EVP_CIPHER_CTX *c
     return !writes && (i > 0 || SSL_version(ssl) >= TLS1_3_VERSION) ? 2 : 1;
 }
 
-/* It tells each secret of a handshake. */
+/* OpenSSL reports each secret of a handshake here. */
 static void
 on_secret(const SSL *ssl, const char *line)
 {
@@ -103,9 +103,10 @@ renew_context(struct tls *t)
     return true;
 }
 
-/* Takes what is new in the vault. False: it is just being changed; the next connection sees it. */
+/* Copies what is new in the vault. False: the master is changing it; the next connection tries
+ * again. */
 static bool
-refresh(struct tls *t)
+refresh_from_vault(struct tls *t)
 {
     uint64_t sequence = tls_vault_copy(t->vault, &t->copy);
     if (sequence == 0)
@@ -170,10 +171,9 @@ tls_start(struct worker *w)
     BIO_meth_set_read(t->wire, wire_read);
     BIO_meth_set_write(t->wire, wire_write);
     BIO_meth_set_ctrl(t->wire, wire_control);
-    while (!refresh(t))
+    while (!refresh_from_vault(t))
         tls_vault_yield();
-    return t->context ||
-        t->copy.materials == 0; /* without a tls-port there is nothing to make it of yet */
+    return t->context || t->copy.materials == 0; /* without a tls-port there is no material */
 }
 
 void
@@ -192,7 +192,7 @@ tls_begin(struct conn *c, bool resumes)
     if (resumes)
         return tls13_resume(c);
     if (tls_vault_is_newer(t->vault, t->seen))
-        refresh(t);
+        refresh_from_vault(t);
     struct tls_conn *own = calloc(1, sizeof *own);
     SSL *ssl = own ? SSL_new(t->context) : NULL;
     BIO *b = ssl ? BIO_new(t->wire) : NULL;
@@ -212,7 +212,7 @@ tls_begin(struct conn *c, bool resumes)
 }
 
 static void
-forget(struct conn *c)
+free_tls_state(struct conn *c)
 {
     struct tls_conn *t = c->tls;
     tls_records_end(&t->records);
@@ -235,7 +235,7 @@ tls_leave(struct conn *c, SSL **ssl, struct tls_socket **own)
     if (!*ssl && !*own)
         return false;
     conn_table_wipe(c->session.fd);
-    forget(c);
+    free_tls_state(c);
     return true;
 }
 
@@ -255,12 +255,12 @@ tls_move(struct conn *c)
         t->shared->read = t->read;
         t->shared->sent = t->made;
     }
-    forget(c);
+    free_tls_state(c);
 }
 
-/* No successor may seal anything else under the number of these words. */
+/* No successor may encrypt anything else under this record's sequence number. */
 static void
-say_goodbye(struct conn *c)
+write_close_notify(struct conn *c)
 {
     struct tls_conn *t = c->tls;
     if (t->ssl) {
@@ -278,7 +278,7 @@ tls_end(struct conn *c)
     if (!t)
         return;
     if (t->up && !t->broken && buf_pending(&t->sealed) == 0)
-        say_goodbye(c);
+        write_close_notify(c);
     if (buf_pending(&t->sealed) > 0) {
         ssize_t n = send(c->session.fd, buf_head(&t->sealed), buf_pending(&t->sealed),
             MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -286,7 +286,7 @@ tls_end(struct conn *c)
     }
     ERR_clear_error();
     SSL_free(t->ssl);
-    forget(c);
+    free_tls_state(c);
 }
 
 /* ---- in -------------------------------------------------------------------------------------- */
@@ -309,7 +309,7 @@ tls_waits_turn(const struct conn *c)
     return !c->tls->up && tls_of(c)->steps++ >= TURN_STEPS;
 }
 
-/* Whoever begins with something else is told apart from those whose handshake fails. */
+/* The log distinguishes a client that sends plain text from one whose handshake fails. */
 static bool
 speaks_tls(struct conn *c)
 {
@@ -325,7 +325,7 @@ speaks_tls(struct conn *c)
 
 /* OpenSSL gives no more bytes. Returns what a read would. */
 static ssize_t
-look_why(struct conn *c, int result)
+read_result_of_error(struct conn *c, int result)
 {
     struct tls_conn *t = c->tls;
     switch (SSL_get_error(t->ssl, result)) {
@@ -366,7 +366,7 @@ shake_hands(struct conn *c)
     ERR_clear_error();
     int done = SSL_do_handshake(t->ssl);
     if (done != 1)
-        return look_why(c, done);
+        return read_result_of_error(c, done);
     t->up = true;
     SSL_set_read_ahead(t->ssl, 1);
     tls_login(&c->worker->engine, &c->session, t->ssl);
@@ -374,9 +374,9 @@ shake_hands(struct conn *c)
     return 1;
 }
 
-/* An empty buffer is somebody else's. */
+/* Returns an empty buffer to the pool. */
 static void
-give_back(struct conn *c)
+release_empty_input(struct conn *c)
 {
     if (buf_pending(&c->tls->came) == 0)
         rooms_give(&c->worker->rooms, &c->tls->came);
@@ -388,13 +388,13 @@ tls_read(struct conn *c, ssize_t n)
     struct tls_conn *t = c->tls;
     if (n > 0) {
         c->active = worker_now(c->worker);
-        if (!t->ended) { /* else nothing that comes counts: it would only take memory */
+        if (!t->ended) { /* later input would only take memory */
             t->came.len += (size_t)n;
             t->read += (uint32_t)n;
         }
         n = t->up ? n : shake_hands(c);
     }
-    give_back(c);
+    release_empty_input(c);
     return n;
 }
 
@@ -414,12 +414,12 @@ tls_open(struct conn *c)
     if (!t->ssl)
         return tls13_open(c);
     ERR_clear_error();
-    do { /* not once more than needed: it would take a buffer for what is to come */
+    do { /* no extra call: it would allocate a buffer for the next record */
         got = SSL_read(t->ssl, to + have, (int)(room - have));
         have += got > 0 ? (size_t)got : 0;
     } while (got > 0 && (tls_unopened(c) > 0 || SSL_has_pending(t->ssl)));
-    ssize_t rest = got > 0 ? -EAGAIN : look_why(c, got);
-    give_back(c);
+    ssize_t rest = got > 0 ? -EAGAIN : read_result_of_error(c, got);
+    release_empty_input(c);
     return have > 0 ? (ssize_t)have : rest;
 }
 
@@ -451,7 +451,7 @@ tls_seal(struct conn *c)
     return &t->sealed;
 }
 
-/* ---- regular look ---------------------------------------------------------------------------- */
+/* ---- regular checks ---- */
 
 bool
 tls_is_over(struct conn *c, ev_tstamp now)
@@ -465,7 +465,7 @@ tls_is_over(struct conn *c, ev_tstamp now)
         return false;
     if (now - c->opened < HANDSHAKE_S &&
         recv(c->session.fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 1)
-        return false; /* it is this worker that is late */
+        return false; /* this worker is late, not the client */
     disconnect_tls(c, "the client stalled during the handshake");
     return true;
 }

@@ -1,4 +1,4 @@
-/* tls13.c - see tls13.h. */
+/* tls13.c - handles TLS 1.3 records, and saves their keys and positions (see tls13.h). */
 #include "worker/tls13.h"
 
 #include <errno.h>
@@ -10,11 +10,11 @@
 #include "shm/shm_crash.h"
 #include "worker/transit.h"
 
-/* ---- what the table says ----------------------------------------------------------------------- */
+/* ---- what the table says --------------------------------------------------------------------- */
 
-/* With one store the direction is so far, and has these keys. */
+/* One store publishes the direction's position and keys. */
 static void
-note(_Atomic uint32_t *which, struct conn_tls_way_sh way[2], const struct tls_keys *keys,
+save_direction(_Atomic uint32_t *which, struct conn_tls_way_sh way[2], const struct tls_keys *keys,
     uint32_t text, uint32_t bytes)
 {
     uint32_t next = ~atomic_load_explicit(which, memory_order_relaxed) & 1;
@@ -36,9 +36,9 @@ way_out(const struct conn_tls_sh *s)
     return &s->way_out[atomic_load(&s->out) & 1];
 }
 
-/* The piece that holds what is sealed. */
+/* Notes which shared buffer holds the encrypted replies. */
 static void
-name_sealed(struct conn *c)
+note_sealed_buffer(struct conn *c)
 {
     const struct tls_conn *t = c->tls;
     uint32_t first = t->made - (uint32_t)t->sealed.len;
@@ -56,7 +56,7 @@ tls13_input(struct conn *c)
             memory_order_release);
 }
 
-/* ---- beginning --------------------------------------------------------------------------------- */
+/* ---- beginning ------------------------------------------------------------------------------- */
 
 void
 tls13_take(struct conn *c)
@@ -66,7 +66,8 @@ tls13_take(struct conn *c)
     size_t n = b->len > t->mark ? b->len - t->mark : 0;
     if (!tls_records_take(&t->records, t->ssl, n > 0 ? b->data + t->mark : "", n))
         return;
-    SSL_set_shutdown(t->ssl, SSL_SENT_SHUTDOWN | SSL_RECEIVED_SHUTDOWN); /* all is well with it */
+    /* Counts as a clean close. */
+    SSL_set_shutdown(t->ssl, SSL_SENT_SHUTDOWN | SSL_RECEIVED_SHUTDOWN);
     SSL_free(t->ssl);
     t->ssl = NULL;
 }
@@ -83,10 +84,10 @@ tls13_share(struct conn *c)
         return false;
     t->shared = s;
     tls13_input(c);
-    name_sealed(c);
-    note(
+    note_sealed_buffer(c);
+    save_direction(
         &s->in, s->way_in, &t->records.in.keys, c->came, t->read - (uint32_t)buf_pending(&t->came));
-    note(&s->out, s->way_out, &t->records.out.keys, c->went, t->made);
+    save_direction(&s->out, s->way_out, &t->records.out.keys, c->went, t->made);
     atomic_store_explicit(&s->suite, tls_records_suite(&t->records), memory_order_release);
     return true;
 }
@@ -133,12 +134,12 @@ tls13_pack(struct conn *c)
     return true;
 }
 
-/* ---- in ------------------------------------------------------------------------------------------ */
+/* ---- in -------------------------------------------------------------------------------------- */
 
-/* The beginning of a record stays, at the front, so that the next read has room behind it. Where it was
- * it stays, too, until then: a successor may look there. */
+/* Copies a partial record to the front, to make room for the next read. The old copy stays intact
+ * until that read, because a successor may use it. */
 static void
-keep_rest(struct conn *c)
+keep_partial_record(struct conn *c)
 {
     struct buf *came = &c->tls->came;
     if (buf_pending(came) == 0)
@@ -165,20 +166,20 @@ tls13_open(struct conn *c)
         buf_consume(came, used);
     }
     if (t->shared && buf_pending(came) < before)
-        note(&t->shared->in, t->shared->way_in, &t->records.in.keys, c->came + (uint32_t)have,
-            t->read - (uint32_t)buf_pending(came));
+        save_direction(&t->shared->in, t->shared->way_in, &t->records.in.keys,
+            c->came + (uint32_t)have, t->read - (uint32_t)buf_pending(came));
     t->ended |= how == TLS_OPENED_END || how == TLS_OPENED_BAD;
-    keep_rest(c);
+    keep_partial_record(c);
     if (have > 0)
         return (ssize_t)have;
     if (how == TLS_OPENED_BAD)
         return -EPROTO;
-    /* what it has asked before its end is answered first (tls_is_over) */
+    /* Requests that the client sent before it closed are answered first (tls_is_over). */
     bool over = t->ended && buf_pending(&c->in) == 0 && conn_unsent(c) == 0;
     return over ? 0 : -EAGAIN;
 }
 
-/* ---- out ----------------------------------------------------------------------------------------- */
+/* ---- out ------------------------------------------------------------------------------------- */
 
 bool
 tls13_seal(struct conn *c, size_t n)
@@ -188,14 +189,14 @@ tls13_seal(struct conn *c, size_t n)
         return false;
     t->made += (uint32_t)t->sealed.len;
     if (t->shared) {
-        name_sealed(c);
-        note(&t->shared->out, t->shared->way_out, &t->records.out.keys, c->went + (uint32_t)n,
-            t->made);
+        note_sealed_buffer(c);
+        save_direction(&t->shared->out, t->shared->way_out, &t->records.out.keys,
+            c->went + (uint32_t)n, t->made);
     }
     return true;
 }
 
-/* ---- for a successor ------------------------------------------------------------------------------- */
+/* ---- for a successor ------------------------------------------------------------------------- */
 
 bool
 tls13_count(int fd, uint32_t *read, uint32_t *sent)

@@ -1,13 +1,14 @@
-/* tls13.h - a client's connection over TLS 1.3, behind the handshake: the worker opens and seals its
- * records itself (base/tls/tls_records.h), and a successor can go on with it.
+/* tls13.h - encrypts and decrypts TLS 1.3 records after the handshake (base/tls/tls_records.h), so
+ * that a successor can continue the connection.
  *
- * What was read from the socket lies in `came` until it is opened into the connection's input; replies
- * are sealed into `sealed`, and leave from there. Both lie in pieces, and the table of connections has
- * the keys and says how far each direction is (struct conn_tls_sh). So a successor opens what was read
- * and not opened, sends what was sealed and not sent, and seals what was not.
+ * Bytes from the socket lie in `came` until they are decrypted (opened) into the connection's
+ * input. Replies are encrypted (sealed) into `sealed`, and sent from there. Both lie in shared
+ * buffers, and the connection table has the keys and the position of each direction (struct
+ * conn_tls_sh). So a successor decrypts what was only read, sends what was only encrypted, and
+ * encrypts the rest.
  *
- * Process: worker. Locks: none. Crash: at each point the table tells a successor a state that is
- * right. Fails: without memory the connection ends.
+ * Process: worker. Locks: none. Crash: at each point the table holds a consistent state. Fails:
+ * without memory the connection closes.
  */
 #ifndef KVSTASH_WORKER_TLS13_H
 #define KVSTASH_WORKER_TLS13_H
@@ -15,40 +16,40 @@
 #include "lib/base/tls/tls_records.h"
 #include "worker/conn.h"
 
-/* What a connection over TLS has, of whatever version; tls.c's too. */
+/* The state of a TLS connection of any version; tls.c uses it too. */
 struct tls_conn {
-    SSL *ssl; /* makes the handshake, and then the records of older versions; NULL: they are ours */
+    SSL *ssl; /* for the handshake and older versions; NULL: the worker handles the records */
     struct tls_records records;
-    struct conn_tls_sh *shared; /* NULL: nobody else can go on with it */
+    struct conn_tls_sh *shared; /* NULL: no other worker can continue it */
     struct buf came, sealed;    /* with memory that is lent */
     uint32_t read, made;        /* positions in the socket's bytes: the ends of these two */
-    size_t mark; /* of what is sealed, OpenSSL has written so much before it read last */
+    size_t mark;                /* the length of `sealed` at OpenSSL's last read */
     bool heard, up, ended, broken;
 };
 
-/* The handshake has just ended. Takes the records over, if it can; else OpenSSL goes on with them. */
+/* Call it after the handshake. Takes over the records if it can; otherwise OpenSSL keeps them. */
 void tls13_take(struct conn *c);
-/* The table has the keys from now on. False: nobody else can go on with the connection. */
+/* Stores the keys in the table. False: no other worker can continue the connection. */
 bool tls13_share(struct conn *c);
-/* The keys and the rest as the table has them; conn->tls is empty. False: no memory. */
+/* Restores the keys and positions from the table; conn->tls is empty. False: no memory. */
 bool tls13_resume(struct conn *c);
 
-/* Before the socket is read: the table says where the bytes will lie. */
+/* Notes in the table where the next read puts its bytes. */
 void tls13_input(struct conn *c);
-/* Opens what came into the connection's input, which has room for as many bytes. Returns how many
+/* Decrypts `came` into the connection's input, which has room for as many bytes. Returns how many
  * there are; -EAGAIN: none yet; 0: the client's end; -EPROTO: it breaks the protocol. */
 ssize_t tls13_open(struct conn *c);
-/* What was read and not opened is ready for the way to another worker (transit.h). False: it is not. */
+/* Copies undecrypted input for a move to another worker (transit.h). False: it cannot. */
 bool tls13_pack(struct conn *c);
-/* Seals the first n bytes of the replies; nothing is sealed yet. False: no memory. */
+/* Encrypts the first n bytes of the replies; `sealed` is empty. False: no memory. */
 bool tls13_seal(struct conn *c, size_t n);
 
-/* ---- for the successor's look at all connections (takeover.c) ---- */
+/* ---- for a successor's check of all connections (takeover.c) ---- */
 
-/* Turns what the kernel has counted into positions of text. False: nobody has the keys. */
+/* Converts the kernel's counts into positions in the plain text. False: the table has no keys. */
 bool tls13_count(int fd, uint32_t *read, uint32_t *sent);
-/* Behind tls13_count: the pieces that the connection needs. Each word names one, in which the bytes
- * from the first position to the second are somebody's. */
+/* After tls13_count: the shared buffers that the connection needs. Each word names one, whose bytes
+ * between the two positions are in use. */
 struct tls13_need {
     uint64_t word;
     uint32_t from, to;

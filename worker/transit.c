@@ -1,11 +1,11 @@
-/* transit.c - see transit.h. */
+/* transit.c - copies a connection's bytes into the table's file and back (see transit.h). */
 #include "worker/transit.h"
 
 #include <fcntl.h>
 #include <unistd.h>
 
-#define MOST_BYTES                                                                                 \
-    0x7FFFF000u /* of one read(2); positions further apart cannot be compared either */
+/* Of one read(2); positions further apart cannot be compared either. */
+#define MOST_BYTES 0x7FFFF000u
 
 /* Where a copy of n bytes lies in the file. */
 static off_t
@@ -50,7 +50,7 @@ void
 transit_end(int fd)
 {
     const int mode = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE;
-    /* what cannot be given back is used again */
+    /* If the release fails, the next transit reuses the memory. */
     (void)!fallocate(conn_table_file(), mode, conn_table_transit(fd, 0),
         (off_t)CONN_TRANSITS * CONN_PIECE_BYTES);
     (void)!fallocate(conn_table_file(), mode, conn_table_large_transit(fd, 0),

@@ -1,4 +1,4 @@
-/* wait_clock.c - see wait_clock.h. */
+/* wait_clock.c - charges a request's wait to its event (see wait_clock.h). */
 #include "worker/wait_clock.h"
 
 #include "lib/base/clock.h"

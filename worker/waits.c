@@ -1,4 +1,4 @@
-/* waits.c - connections whose clients wait (see waits.h). */
+/* waits.c - the worker's side of blocked clients (see waits.h). */
 #include "worker/waits.h"
 
 #include <errno.h>
@@ -17,11 +17,11 @@
 #include "worker/progress.h"
 #include "worker/turn.h"
 
-#define LATER_S 0.01 /* when a script uses the region */
+#define LATER_S 0.01 /* the retry delay while a script uses the region */
 
-/* One more that waits, or one less. */
+/* Counts one blocked client more or less. */
 static void
-count(struct conn *c, int by)
+count_blocked(struct conn *c, int by)
 {
     struct control_slot_sh *own = &c->worker->engine.control->slot[c->worker->engine.slot];
     control_gauge_add(&own->waiting, by);
@@ -30,10 +30,10 @@ count(struct conn *c, int by)
     atomic_store(&c->session.record->waits, waiting_name(&c->session));
 }
 
-/* Starts the timer: for the end of the client's time, or for a look at its keys before that
+/* Starts the timer for the client's timeout, or for an earlier check of its keys
  * (waiting_looks_again). */
 static void
-set_time(struct conn *c)
+start_timer(struct conn *c)
 {
     int64_t look_ms = waiting_next_look_ms(&c->session), ms = c->wait_left_ms;
     c->wait_looks = look_ms > 0 && (!c->wait_limited || look_ms < ms);
@@ -48,7 +48,7 @@ set_time(struct conn *c)
 }
 
 static void
-on_time(struct ev_loop *loop, ev_timer *t, int events)
+on_wait_timer(struct ev_loop *loop, ev_timer *t, int events)
 {
     struct conn *c = (struct conn *)((char *)t - offsetof(struct conn, wait_time));
     (void)events;
@@ -59,7 +59,7 @@ on_time(struct ev_loop *loop, ev_timer *t, int events)
     }
     if (c->wait_looks) {
         waiting_look(&c->worker->engine, &c->session);
-        set_time(c);
+        start_timer(c);
         return;
     }
     waiting_time_out(&c->worker->engine, &c->session); /* else the answer lies in the mailbox */
@@ -68,20 +68,20 @@ on_time(struct ev_loop *loop, ev_timer *t, int events)
 void
 waits_begin(struct conn *c)
 {
-    ev_timer_init(&c->wait_time, on_time, 0., 0.);
+    ev_timer_init(&c->wait_time, on_wait_timer, 0., 0.);
     c->wait_left_ms = waiting_timeout_ms(&c->session);
     c->wait_limited = c->wait_left_ms > 0;
     c->wait_led = shm_mode_role(c->worker->engine.region) == SHM_LEADS;
-    count(c, 1);
+    count_blocked(c, 1);
     hangup_watch(&c->worker->engine, c->session.fd, waiting_name(&c->session));
-    set_time(c);
+    start_timer(c);
 }
 
-/* Does the reply tell of a change that others must have first? WAIT's tells of none. What a leader
- * gave may come when it follows another one, which lacks it; the error that it then gives may
- * leave. */
+/* Does the reply reveal a change that replicas must have first? WAIT's does not. Data popped on a
+ * primary may arrive after it has become a replica of a server that lacks the change. The error
+ * that it sends in that case needs no hold. */
 static bool
-needs_others(const struct conn *c)
+needs_replicas(const struct conn *c)
 {
     const struct engine *e = &c->worker->engine;
     const struct session *s = &c->session;
@@ -91,26 +91,26 @@ needs_others(const struct conn *c)
     return led && (!row || row->flags & (CMD_WRITE | CMD_READONLY)) && quorum_applies(e, s);
 }
 
-/* What it was given may be the newest change of all. */
+/* The reply may depend on the newest change of all. */
 static void
-hold(struct conn *c)
+hold_reply(struct conn *c)
 {
     const struct engine *e = &c->worker->engine;
     struct session *s = &c->session;
     uint64_t newest = atomic_load(&e->region->header->ticket) - 1;
     if (e->exec.log_always)
         s->durable = newest;
-    if (needs_others(c))
+    if (needs_replicas(c))
         session_await_quorum(s, newest);
 }
 
 /* The session waits no longer. */
 static void
-resume(void *arg, struct session *s, const char *bytes, size_t len)
+resume_client(void *arg, struct session *s, const char *bytes, size_t len)
 {
     struct worker *w = arg;
     struct conn *c = s->client;
-    count(c, -1);
+    count_blocked(c, -1);
     ev_timer_stop(w->loop, &c->wait_time);
     c->unheard = false;
     progress_replies(c);
@@ -119,13 +119,13 @@ resume(void *arg, struct session *s, const char *bytes, size_t len)
     if (!(s->flags & (SESSION_REPLY_OFF | SESSION_REPLY_SKIP)))
         buf_append(&c->out, bytes, len);
     s->flags &= ~(uint64_t)SESSION_REPLY_SKIP;
-    hold(c);
+    hold_reply(c);
     if (buf_failed(&c->out))
         s->flags |= SESSION_CLOSE_NOW;
     progress_session(c, NULL);
     c->closing = s->flags & SESSION_CLOSE_AFTER_REPLY;
     if (c->closing)
-        turn_pushed(c); /* what it has sent since is not run */
+        turn_pushed(c); /* its later requests do not run */
     else
         turn_resume(c);
 }
@@ -133,12 +133,12 @@ resume(void *arg, struct session *s, const char *bytes, size_t len)
 void
 waits_start(struct worker *w)
 {
-    w->engine.hooks.resume = resume;
+    w->engine.hooks.resume = resume_client;
 }
 
-/* Over TLS only what was read tells a request from the client's end. */
+/* With TLS the worker must read to distinguish a request from a close. */
 static void
-heard_sealed(struct conn *c)
+read_while_blocked_tls(struct conn *c)
 {
     if (conn_read_all(c->worker, &c, 1) == 0)
         return;
@@ -152,7 +152,7 @@ waits_heard(struct conn *c)
 {
     char byte;
     if (c->tls) {
-        heard_sealed(c);
+        read_while_blocked_tls(c);
         return;
     }
     ssize_t n = recv(c->session.fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT);
@@ -162,7 +162,7 @@ waits_heard(struct conn *c)
     }
     c->unheard = n >= 0; /* a half-closed client still gets its earlier replies */
     if (c->unheard)
-        conn_flush(c); /* which no longer listens */
+        conn_flush(c); /* it stops watching the socket */
 }
 
 bool
@@ -177,6 +177,6 @@ waits_forget(struct conn *c)
     if (!(c->session.flags & SESSION_WAITS))
         return;
     waiting_leave(&c->worker->engine, &c->session);
-    count(c, -1);
+    count_blocked(c, -1);
     ev_timer_stop(c->worker->loop, &c->wait_time);
 }

@@ -1,9 +1,10 @@
-/* waits.h - connections whose clients wait for data (clients/waiting.h): their time, their end, their answer.
+/* waits.h - runs the timeouts of blocked clients (clients/waiting.h), notices when they disconnect,
+ * and queues their replies.
  *
- * A waiting connection costs a timer, if it has a time, and nothing else. Its socket is looked at only to see
- * the client leave; if it says something more, that stays there until the answer is out.
+ * A blocked connection costs only a timer, if it has a timeout. The worker watches its socket only
+ * to see the client leave. Further requests stay in the socket until the reply is out.
  *
- * Process: worker. Locks: none held between calls. Crash: the client waits anew (takeover.h).
+ * Process: worker. Locks: none held between calls. Crash: the client blocks again (takeover.h).
  */
 #ifndef KVSTASH_WORKER_WAITS_H
 #define KVSTASH_WORKER_WAITS_H
@@ -12,11 +13,12 @@
 
 /* Before the worker serves. */
 void waits_start(struct worker *w);
-/* The connection's last command waits. */
+/* The connection's last command has blocked. */
 void waits_begin(struct conn *c);
-/* Its socket has something to read: more requests, or the client's end. That closes it once its earlier replies have left. */
+/* Its socket is readable: more requests have arrived, or the client has closed. In that case the
+ * connection closes once its earlier replies are sent. */
 void waits_heard(struct conn *c);
-/* The regular look at one that has said more since: has the client left? */
+/* Has a client that sent more input while it waited disconnected since? Regular work. */
 bool waits_was_left(const struct conn *c);
 /* The connection closes. */
 void waits_forget(struct conn *c);

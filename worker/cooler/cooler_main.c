@@ -1,8 +1,10 @@
-/* cooler_main.c - the cooler's process: when it works, and what it tells writers at a limit.
+/* cooler_main.c - the main loop of the cooler, the process that compresses idle values. It decides
+ * when to work, and reports to writers at a memory limit whether compression can help.
  *
  * The master starts it while cold-compression is on (master/supervise/vacant.h). It earns 2 % of a
- * core, and may save up a few seconds of that. It spends nothing of it while memory is short and it
- * gains some. A stretch of work that gains nothing ends the writers' wait (runtime/memory/cold.h).
+ * core, and may save up a few seconds of that. Work is free of charge while memory is short and
+ * compression frees some. A stretch of work that gains nothing ends the writers' wait
+ * (runtime/memory/cold.h).
  *
  * Like the indexer, it has no log ring and stays outside of the region's epochs.
  *
@@ -27,16 +29,17 @@
 
 #define MS 1000000LL
 #define TURN_NS (2 * MS)
-#define CORE_PART 50                /* of a core: what it earns */
-#define CREDIT_MAX_NS (5000 * MS)   /* what it may save up */
-#define REST_FACTOR (2 * CORE_PART) /* times the looking of a pass, so that it does save up */
+#define CORE_PART 50                /* it earns 1/50 of a core */
+#define CREDIT_MAX_NS (5000 * MS)   /* the most that it saves up */
+#define REST_FACTOR (2 * CORE_PART) /* times a pass's scan, so that credit grows */
 #define REST_MIN_NS (250 * MS)
-#define ASKED_NS (100 * MS) /* a waiter's request holds so long */
+#define ASKED_NS (100 * MS) /* how long a waiting writer's request counts */
 #define USAGE_NS (250 * MS)
 #define IDLE_SLEEP_MS 25
 #define RETRY_SLEEP_MS 1
 /* A stretch ends after so much work, or after so many passes: one that notices other values, one
- * that samples them, and one that packs them. With 200 ms, 40,000 keys were too many for that. */
+ * that samples them, and one that packs them. 200 ms are too short for three passes over 40,000
+ * keys. */
 #define STRETCH_NS (1500 * MS)
 #define STRETCH_PASSES 3u
 #define GAIN_BYTES (256u << 10) /* that a stretch has to save, */
@@ -66,9 +69,10 @@ cpu_time_ns(void)
     return t.tv_sec * 1000 * MS + t.tv_nsec;
 }
 
-/* Tells the walk where memory is short. True: it may gain there, so it hurries. */
+/* Marks for the walk where memory is short. True: compression may help there, so the cooler
+ * hurries. */
 static bool
-look_at_limits(struct cooler *c, int64_t now_ns)
+check_memory_limits(struct cooler *c, int64_t now_ns)
 {
     const struct engine *e = &c->engine;
     struct cold_sh *sh = cold_shared(e->control);
@@ -105,8 +109,8 @@ end_stretch(struct cooler *c, bool gains)
     begin_stretch(c);
 }
 
-/* Compressing what readers have made plain meanwhile is no gain, or they would keep it at full
- * speed for ever. */
+/* Compressing values that readers have decompressed meanwhile counts as no gain. Otherwise readers
+ * would keep the cooler at full speed for ever. */
 static void
 judge_stretch(struct cooler *c)
 {
@@ -130,7 +134,7 @@ begin_rest(struct cooler *c, bool is_long)
     c->pass.walk.locked_ns = 0;
 }
 
-/* False: a lock or memory is lacking. */
+/* False: a lock is busy, or memory is short. */
 static bool
 cooler_work(struct cooler *c, int64_t begin_ns)
 {
@@ -146,7 +150,7 @@ cooler_work(struct cooler *c, int64_t begin_ns)
         begin_rest(c, step == COOLER_PASS_REST);
     if (step == COOLER_LATER && c->engine.tx.want == SHM_WANT_LIMIT)
         room_ask_sparing_keys(&c->engine, 0);
-    const int64_t cpu_ns = cpu_time_ns() - c->cpu_ns; /* a training is long, and tells nothing */
+    const int64_t cpu_ns = cpu_time_ns() - c->cpu_ns; /* capped, because training takes long */
     c->stretch.ns += cpu_ns < TURN_NS ? cpu_ns : TURN_NS;
     c->stretch.ns += step == COOLER_LATER ? RETRY_SLEEP_MS * MS : 0;
     if (step == COOLER_TRAINED)
@@ -190,8 +194,8 @@ cooler_turn(struct cooler *c)
     const uint64_t lacked_bytes = atomic_exchange(&cold_shared(e->control)->lacked_bytes, 0);
     if (lacked_bytes > 0)
         room_ask(e, lacked_bytes);
-    const bool hurries = look_at_limits(c, now_ns);
-    if (hurries && !c->hurries) /* work at ease tells nothing about what it can gain now */
+    const bool hurries = check_memory_limits(c, now_ns);
+    if (hurries && !c->hurries) /* unhurried work does not predict the gain now */
         begin_stretch(c);
     c->hurries = hurries;
     const bool is_due = hurries || (now_ns >= c->rests_ns && c->credit_ns > 0);
@@ -216,7 +220,7 @@ cooler_main(const struct heritage *h, unsigned slot)
     c.credit_ns = CREDIT_MAX_NS;
     c.engine.tx.gate = SHM_TX_TURNS_BACK;
     shm_headroom_set_rank(SHM_RANK_INDEX); /* it needs a new block before it frees the old one */
-    slice_set(SLICE_LONG); /* makes way at once for a worker that wakes on its core */
+    slice_set(SLICE_LONG);                 /* yields to a worker that wakes on its core */
     shm_crash_watch(&cold_shared(c.engine.control)->crash_asked);
     sealed_start(&c.engine);
     process_up(h, slot);

@@ -1,4 +1,4 @@
-/* cooler_pass.c - see cooler_pass.h. */
+/* cooler_pass.c - runs the cooler's passes step by step (see cooler_pass.h). */
 #include "worker/cooler/cooler_pass.h"
 
 #include <malloc.h>
@@ -12,7 +12,7 @@
 #include "shm/shm_crash.h"
 
 #define DICTIONARIES_MAX 4 /* with so many in use, it trains no further one */
-#define CHANGE_PART 16u    /* a figure that has changed by this part asks for a new sample */
+#define CHANGE_PART 16u    /* a change by this fraction causes a new sample */
 #define STORE_FAILURES_MAX 1000u
 #define TRAINING_NS 20000000000LL /* on a very busy machine */
 #define PATIENCE_US 1000u
@@ -70,9 +70,9 @@ begin_pass(struct cooler_pass *p)
     cold_walk_begin(w, 0);
 }
 
-/* As of the walk's last look, which had a lock. */
+/* Uses what the walk last read under a lock. */
 static bool
-is_valid(const struct cooler_pass *p)
+pass_is_valid(const struct cooler_pass *p)
 {
     return p->walk.flushes == p->flushes && p->walk.dictionary_id == p->dictionary_id;
 }
@@ -85,7 +85,7 @@ judge_sample(struct cooler_pass *p)
     p->train.current = p->walk.dictionary;
     p->train.total_bytes = so_far > before ? so_far : before;
     p->store_failures = 0;
-    /* It gives no sign of life while it trains, and writes should not take it for stuck. */
+    /* The cooler gives no sign of life while it trains, and writers must not consider it stuck. */
     atomic_store(&cold_shared(p->walk.engine->control)->alive_ns, clock_ns() + TRAINING_NS);
     cold_train_judge(&p->train, p->walk.engine, false);
 }
@@ -168,7 +168,7 @@ cooler_pass_step(struct cooler_pass *p)
     const enum cold_step step = cold_walk_step(w);
     if (step == COLD_STEP_LATER)
         return COOLER_LATER;
-    if (!is_valid(p)) {
+    if (!pass_is_valid(p)) {
         p->runs = false;
         return COOLER_MORE;
     }

@@ -1,11 +1,11 @@
-/* cooler_pass.h - the cooler's passes over all shards, and what it concludes from each.
+/* cooler_pass.h - walks all shards to compress idle values, and trains and retires dictionaries.
  *
  * A pass gives INFO its figures. If they have changed much since the last sample, the next pass
  * draws a sample, which may lead to a new dictionary.
  *
- * An older dictionary is retired if a whole pass has met none of its records. That is exact: writers
- * use only the current one, and a record gets past the walk only by changing its key or database.
- * Those commands report the record's dictionary (cold_sh.moved).
+ * An older dictionary is retired if a whole pass has met none of its records. That is exact:
+ * writers use only the current one, and a record gets past the walk only by changing its key or
+ * database. Those commands report the record's dictionary (cold_sh.moved).
  *
  * Process: the cooler. Locks: see cold_walk.h; all shards to add or retire a dictionary. Crash: the
  * successor begins a new pass.
@@ -29,7 +29,7 @@ struct cooler_pass {
 
 enum cooler_step {
     COOLER_MORE,
-    COOLER_LATER,     /* a lock or memory is lacking; engine->tx.want tells which */
+    COOLER_LATER,     /* a lock or memory is lacking: see engine->tx.want */
     COOLER_SHARD,     /* a shard is done */
     COOLER_TRAINED,   /* there is a new dictionary; the next step begins a pass with it */
     COOLER_PASS,      /* the pass is done, and another one is due */

@@ -1,4 +1,4 @@
-/* age.c - see age.h. */
+/* age.c - walks all keys to age their access clocks (see age.h). */
 #include "worker/housekeeper/age.h"
 
 #include "runtime/memory/lrfu.h"
@@ -7,7 +7,7 @@
 #define PASS_NS 3600000000000LL
 #define PASS_TICKS (4 * SHM_CLOCK_TURNOVER)
 #define SEGMENTS 16u /* under one lock */
-#define TREES 4096u  /* passed over in one turn */
+#define TREES 4096u  /* empty ones skipped in one turn */
 
 static void
 age_segment(void *arg, struct shm_segment_sh *s)
@@ -17,13 +17,13 @@ age_segment(void *arg, struct shm_segment_sh *s)
         for (unsigned i = 0; i < SHM_BUCKET_SLOTS; i++) {
             uint16_t clock = atomic_load_explicit(&s->bucket[b].clock[i], memory_order_relaxed);
             uint16_t aged = shm_clock_aged(now, clock);
-            if (aged != clock) /* who uses the key now is right, not this */
+            if (aged != clock) /* a concurrent access wins */
                 atomic_compare_exchange_strong(&s->bucket[b].clock[i], &clock, aged);
         }
     }
 }
 
-/* Some segments of the tree. True: it has more. */
+/* Ages some segments of the tree. True: it has more. */
 static bool
 age_some(struct age *a, struct engine *e, uint16_t shard, unsigned db)
 {

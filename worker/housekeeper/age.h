@@ -1,11 +1,12 @@
-/* age.h - keeps access clocks right over time.
+/* age.h - ages the keys' access clocks before they wrap.
  *
- * A clock has 16 bits, in which seconds would come round after some hours, and what was used last
- * week look as new (shm/index/shm_clock.h). So every hour all clocks are looked at, and those that are due
- * get the form for older ones. The ticks of allkeys-lrfu may wrap sooner, so they start a pass too.
+ * A clock has 16 bits. In seconds it would wrap after some hours, and a key used last week would
+ * look new (shm/index/shm_clock.h). So every hour the housekeeper visits all clocks, and converts
+ * those that are due to the form for older times. The ticks of allkeys-lrfu may wrap sooner, so
+ * they start a pass too.
  *
  * Process: housekeeper. Locks: one shard at a time, for reading, for a few segments. Crash: nothing
- * is left; a successor begins anew.
+ * needs repair; a successor begins again.
  */
 #ifndef KVSTASH_HOUSEKEEPER_AGE_H
 #define KVSTASH_HOUSEKEEPER_AGE_H
@@ -15,11 +16,11 @@
 struct age {
     unsigned tree;    /* of all shards' databases */
     uint64_t cursor;  /* 0: at its beginning */
-    int64_t rests_ns; /* until then all are right, */
+    int64_t rests_ns; /* no pass is needed until then, */
     uint16_t tick;    /* unless the time of allkeys-lrfu moves far beyond this */
 };
 
-/* Some steps of the walk. */
+/* Takes some steps of the walk. */
 void age_turn(struct age *a, struct engine *e, int64_t now_ns);
 
 #endif

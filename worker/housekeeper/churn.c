@@ -1,4 +1,4 @@
-/* churn.c - see churn.h. */
+/* churn.c - counts the rises and falls of the spans in use (see churn.h). */
 #include "worker/housekeeper/churn.h"
 
 #include <sys/param.h>

@@ -1,4 +1,4 @@
-/* compact.c - see compact.h. */
+/* compact.c - paces defragmentation (see compact.h). */
 #include "worker/housekeeper/compact.h"
 
 #include "lib/base/clock.h"
@@ -12,20 +12,20 @@
 #define PAUSE_MAX_NS (16 * PAUSE_MIN_NS)
 #define COLD_IDLE_PART 8u          /* of the data, and */
 #define COLD_IDLE_BYTES (2u << 20) /* at least: worth a walk with cold-compression */
-#define USE_PART 16u /* of what lies idle: worth moving; so much more is worth another walk */
+#define USE_PART 16u               /* this fraction of the unused bytes makes a walk worthwhile */
 
-struct held {
+struct memory_use {
     uint64_t lent, used, idle; /* bytes */
     uint64_t stuck;            /* extents that are free and cannot go back */
     bool shrinks;              /* the region has more than it may */
 };
 
-static struct held
-look_at_memory(const struct shm_region *r, uint64_t stuck, uint64_t beyond)
+static struct memory_use
+measure_memory(const struct shm_region *r, uint64_t stuck, uint64_t beyond)
 {
     uint64_t spans = atomic_load(&r->header->committed_extents) * SHM_SPANS_PER_EXTENT;
     uint64_t free = atomic_load(&r->header->free_spans) + shm_hollow_spans(r->header);
-    struct held h = {.lent = free < spans ? (spans - free) * SHM_SPAN_BYTES : 0,
+    struct memory_use h = {.lent = free < spans ? (spans - free) * SHM_SPAN_BYTES : 0,
         .stuck = stuck > beyond ? stuck : beyond,
         .shrinks = beyond > 0};
     for (unsigned i = 0; i < r->nshards; i++)
@@ -34,9 +34,10 @@ look_at_memory(const struct shm_region *r, uint64_t stuck, uint64_t beyond)
     return h;
 }
 
-/* The share of a core, in percent, that activedefrag has for this much; 0: it is not worth while. */
+/* The share of a core, in percent, that activedefrag gets for these numbers; 0: a walk is not
+ * worthwhile. */
 static int64_t
-share_for(const struct engine *e, uint64_t idle, uint64_t used)
+defrag_percent(const struct engine *e, uint64_t idle, uint64_t used)
 {
     int64_t lower = config_number(e, PARAM_ACTIVE_DEFRAG_THRESHOLD_LOWER);
     int64_t upper = config_number(e, PARAM_ACTIVE_DEFRAG_THRESHOLD_UPPER);
@@ -55,25 +56,25 @@ share_for(const struct engine *e, uint64_t idle, uint64_t used)
 
 /* How much of a core to take now, in percent. */
 static int64_t
-effort(const struct engine *e, const struct held *h)
+effort_percent(const struct engine *e, const struct memory_use *h)
 {
     return h->shrinks ? config_number(e, PARAM_ACTIVE_DEFRAG_CYCLE_MAX)
-                      : share_for(e, h->idle, h->used);
+                      : defrag_percent(e, h->idle, h->used);
 }
 
-/* The last extents are to fall empty, as many as there is no need for. That holds in pauses too, until
- * somebody needs them. */
+/* Marks the last `extents` extents to be emptied. The mark also holds during pauses, until a
+ * process needs them. */
 static void
-vacate(struct shm_region *r, uint64_t extents)
+mark_extents_to_vacate(struct shm_region *r, uint64_t extents)
 {
     uint64_t have = atomic_load(&r->header->committed_extents);
     atomic_store(&r->header->vacate_from, extents > 0 && extents < have ? have - extents : 0);
 }
 
-/* The walk is over, or given up. What it moved tells of its use, not what lies idle now: writers came
- * in between. One entry may be what keeps many extents from going back. */
+/* The walk has finished, or is given up. Its use is measured by what it moved, because writers have
+ * changed the unused memory meanwhile. One entry may keep many extents from going back. */
 static void
-end_walk(struct compact *c, const struct held *h, int64_t now_ns)
+end_walk(struct compact *c, const struct memory_use *h, int64_t now_ns)
 {
     bool useful = c->bytes > h->idle / USE_PART || c->incomplete || (h->stuck > 0 && c->moved > 0);
     int64_t longer = 2 * c->pause_ns < PAUSE_MAX_NS ? 2 * c->pause_ns : PAUSE_MAX_NS;
@@ -100,9 +101,9 @@ next_shard(struct compact *c, struct engine *e)
     return GATHER_MORE;
 }
 
-/* Steps until the turn's time is over. */
+/* Takes steps until the turn's time is over. */
 static enum gather_result
-walk(struct compact *c, struct engine *e, int64_t until_ns)
+walk_until(struct compact *c, struct engine *e, int64_t until_ns)
 {
     enum gather_result r = GATHER_MORE;
     if (!c->walks)
@@ -116,10 +117,10 @@ walk(struct compact *c, struct engine *e, int64_t until_ns)
     return r;
 }
 
-/* A pause is longer the less the last walks were of use, and ends when more lies idle than behind the
- * last one. */
+/* The less the last walks gained, the longer the pause. It ends early when more memory is unused
+ * than after the last walk. */
 static bool
-is_over(const struct compact *c, const struct held *h, int64_t now_ns)
+pause_is_over(const struct compact *c, const struct memory_use *h, int64_t now_ns)
 {
     return now_ns >= c->rests_ns ||
         (!c->walks && h->idle > c->idle + c->idle / USE_PART &&
@@ -128,7 +129,7 @@ is_over(const struct compact *c, const struct held *h, int64_t now_ns)
 
 /* For INFO. */
 static void
-tell(struct engine *e, int64_t percent, uint64_t moved)
+publish_defrag_stats(struct engine *e, int64_t percent, uint64_t moved)
 {
     struct control_slot_sh *s = &e->control->slot[e->slot];
     atomic_store_explicit(&s->defrag_running, (uint64_t)percent, memory_order_relaxed);
@@ -138,23 +139,23 @@ tell(struct engine *e, int64_t percent, uint64_t moved)
 bool
 compact_turn(struct compact *c, struct engine *e, uint64_t stuck, uint64_t beyond, int64_t now_ns)
 {
-    struct held h = look_at_memory(e->region, stuck, beyond);
-    if (!is_over(c, &h, now_ns))
+    struct memory_use h = measure_memory(e->region, stuck, beyond);
+    if (!pause_is_over(c, &h, now_ns))
         return c->walks;
-    int64_t percent = effort(e, &h);
+    int64_t percent = effort_percent(e, &h);
     if (percent == 0) {
         if (c->walks)
             end_walk(c, &h, now_ns);
-        vacate(e->region, 0);
-        tell(e, 0, 0);
+        mark_extents_to_vacate(e->region, 0);
+        publish_defrag_stats(e, 0, 0);
         return false;
     }
     uint64_t moved = c->moved;
-    vacate(e->region, h.stuck);
-    enum gather_result r = walk(c, e, now_ns + TURN_NS);
+    mark_extents_to_vacate(e->region, h.stuck);
+    enum gather_result r = walk_until(c, e, now_ns + TURN_NS);
     int64_t took_ns = clock_ns() - now_ns;
     latency_add(e, "active-defrag-cycle", (uint64_t)took_ns);
-    tell(e, r == GATHER_DONE ? 0 : percent, c->moved - moved);
+    publish_defrag_stats(e, r == GATHER_DONE ? 0 : percent, c->moved - moved);
     if (r == GATHER_DONE)
         end_walk(c, &h, now_ns);
     c->rests_ns = now_ns + took_ns +

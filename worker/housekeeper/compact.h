@@ -1,13 +1,14 @@
-/* compact.h - when entries are moved together (gather.h), and how much of a core that may take.
+/* compact.h - decides when to defragment (gather.h), and how much of a core that may take.
  *
- * A full region is compacted by runtime/memory/room_make.h. Two other things begin a walk:
+ * runtime/memory/room_make.h compacts a full region. Two other conditions start a walk here:
  *
- * - activedefrag, when more lies idle than its thresholds say: in lent spans, or in free extents that
- *   cannot go back to the system because one behind them is in use. Then the last ones are vacated.
- *   The less a walk was of use, the longer it is until the next one.
- * - The region has more than region-size says (region_size.h). Then the last extents are vacated.
+ * - With activedefrag, more memory is unused than the thresholds allow. It lies in lent spans, or
+ *   in free extents that cannot go back to the system because a later one is in use; in that case
+ *   the walk vacates the last extents. The less a walk gains, the longer is the pause until the
+ *   next.
+ * - The region is larger than region-size (region_size.h). Then the walk vacates the last extents.
  *
- * Process: housekeeper. Locks: gather.h's. Crash: a successor begins a walk anew.
+ * Process: housekeeper. Locks: gather.h's. Crash: a successor begins a new walk.
  */
 #ifndef KVSTASH_HOUSEKEEPER_COMPACT_H
 #define KVSTASH_HOUSEKEEPER_COMPACT_H
@@ -20,14 +21,14 @@ struct compact {
     bool walks;
     bool incomplete;       /* as in struct gather, for the shards so far; */
     uint64_t moved, bytes; /* likewise */
-    uint64_t idle;         /* bytes that lay idle when the last one ended, */
+    uint64_t idle;         /* unused bytes when the last walk ended, */
     int64_t ended_ns;      /* and when that was */
     int64_t pause_ns;      /* after a walk */
-    int64_t rests_ns;      /* until then */
+    int64_t rests_ns;      /* the next step is due then */
 };
 
-/* Some steps. stuck: extents that could be given back, were the last ones not in use (pool.h); beyond: so
- * many must be. True: go on soon. */
+/* Takes some steps. stuck: extents that could be returned if the last ones were free (pool.h).
+ * beyond: extents that must be returned. True: call it again soon. */
 bool compact_turn(
     struct compact *c, struct engine *e, uint64_t stuck, uint64_t beyond, int64_t now_ns);
 

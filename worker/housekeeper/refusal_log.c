@@ -1,4 +1,4 @@
-/* refusal_log.c - see refusal_log.h. */
+/* refusal_log.c - logs refused writes (see refusal_log.h). */
 #include "worker/housekeeper/refusal_log.h"
 
 #include <stdint.h>
@@ -11,7 +11,7 @@
 #define AGAIN_MS 30000 /* from one line to the next while it lasts */
 
 static void
-tell(const struct engine *e, enum refusal_limit limit, bool still, uint64_t count)
+log_refusals(const struct engine *e, enum refusal_limit limit, bool still, uint64_t count)
 {
     char why[REFUSAL_TEXT_MAX], so_far[48] = "";
     struct log_record r;
@@ -26,7 +26,7 @@ tell(const struct engine *e, enum refusal_limit limit, bool still, uint64_t coun
 }
 
 static void
-tell_end(enum refusal_limit limit, uint64_t count, int64_t ms)
+log_refusals_ended(enum refusal_limit limit, uint64_t count, int64_t ms)
 {
     struct log_record r;
     log_begin(&r, LOG_LEVEL_NOTICE,
@@ -38,21 +38,21 @@ tell_end(enum refusal_limit limit, uint64_t count, int64_t ms)
 }
 
 static void
-look(struct refusal_spell *s, struct engine *e, enum refusal_limit limit, int64_t now)
+check_limit(struct refusal_spell *s, struct engine *e, enum refusal_limit limit, int64_t now)
 {
     struct refusals is;
     refusals_look(e->region, limit, &is);
     const bool more = is.count != s->seen;
     if (s->since_ms == 0 && more) {
         *s = (struct refusal_spell){.before = s->seen, .since_ms = now, .told_ms = now};
-        tell(e, limit, false, is.count - s->before);
+        log_refusals(e, limit, false, is.count - s->before);
     } else if (s->since_ms != 0 && !more && !refusal_is_met(e, limit)) {
-        tell_end(
+        log_refusals_ended(
             limit, is.count - s->before, is.last_ms > s->since_ms ? is.last_ms - s->since_ms : 0);
         s->since_ms = 0;
     } else if (s->since_ms != 0 && more && now - s->told_ms > AGAIN_MS) {
         s->told_ms = now;
-        tell(e, limit, true, is.count - s->before);
+        log_refusals(e, limit, true, is.count - s->before);
     }
     s->seen = is.count;
 }
@@ -64,7 +64,7 @@ refusal_log_look(struct refusal_log *l, struct engine *e)
     for (unsigned i = 0; i < REFUSAL_LIMITS; i++) {
         struct refusals is;
         if (l->begun) {
-            look(&l->spell[i], e, (enum refusal_limit)i, now);
+            check_limit(&l->spell[i], e, (enum refusal_limit)i, now);
             continue;
         }
         refusals_look(e->region, (enum refusal_limit)i, &is);

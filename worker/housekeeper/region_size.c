@@ -1,4 +1,4 @@
-/* region_size.c - see region_size.h. */
+/* region_size.c - applies region-size (see region_size.h). */
 #include "worker/housekeeper/region_size.h"
 
 #include <sys/param.h>
@@ -7,14 +7,14 @@
 #include "runtime/memory/borrow.h"
 
 static unsigned long
-mb(const struct shm_region *r, uint64_t extents)
+extents_to_mb(const struct shm_region *r, uint64_t extents)
 {
     return (unsigned long)(shm_region_bytes(r, extents) >> 20);
 }
 
-/* Where the system had refused memory, the limit for writers stays what it had given (pool.c). */
+/* If the system has refused memory, the limit for writers stays at what it has granted (pool.c). */
 static void
-limit(struct shm_region *r, uint64_t extents)
+set_allowed_extents(struct shm_region *r, uint64_t extents)
 {
     struct shm_header_sh *h = r->header;
     uint64_t before = atomic_load(&h->allowed_extents), told = atomic_load(&h->committed_limit);
@@ -40,12 +40,12 @@ region_size_turn(struct shm_region *r, const struct control_sh *c)
     if (has > wanted && told != wanted)
         log_notice("the region uses %lu MB, above its limit of %lu MB; memory is released as it "
                    "becomes free",
-            mb(r, has), mb(r, wanted));
+            extents_to_mb(r, has), extents_to_mb(r, wanted));
     told = has > wanted ? wanted : 0;
     if (now != allowed) {
-        limit(r, now);
+        set_allowed_extents(r, now);
         if (now == wanted)
-            log_notice("the region's size limit is now %lu MB", mb(r, now));
+            log_notice("the region's size limit is now %lu MB", extents_to_mb(r, now));
     }
     return has > wanted ? has - wanted : 0;
 }

@@ -1,8 +1,8 @@
-/* region_size.h - the region takes no more memory than region-size says, also when that changes.
+/* region_size.h - keeps the region within region-size, also when the setting changes.
  *
  * A larger size counts at once. For a smaller one, data move out of the last extents (compact.h),
- * and these go back to the system (pool.h); until then the limit is what the region has, and a
- * part of its headroom. A load keeps what it has borrowed (runtime/memory/borrow.h) until its end.
+ * and these go back to the system (pool.h); until then the limit is what the region has, and a part
+ * of its headroom. A load keeps what it has borrowed (runtime/memory/borrow.h) until its end.
  *
  * Process: housekeeper. Locks: none. Crash: its successor goes on.
  */
@@ -12,7 +12,7 @@
 #include "runtime/server/control.h"
 #include "shm/shm_region.h"
 
-/* Returns how many extents the region has beyond what it may. */
+/* Returns by how many extents the region exceeds its size. */
 uint64_t region_size_turn(struct shm_region *r, const struct control_sh *c);
 
 #endif

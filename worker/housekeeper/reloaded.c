@@ -1,4 +1,4 @@
-/* reloaded.c - see reloaded.h. */
+/* reloaded.c - applies reloaded parameters (see reloaded.h). */
 #include "worker/housekeeper/reloaded.h"
 
 #include <string.h>
@@ -10,9 +10,9 @@
 #include "runtime/server/control.h"
 
 /* The default user's password follows requirepass, but only if that changes: ACL SETUSER may have
- * given him others since. False: not yet. */
+ * set other passwords since. False: try again later. */
 static bool
-follow_password(struct engine *e)
+apply_requirepass(struct engine *e)
 {
     const struct config_page_sh *page = &e->control->config;
     const char *password = page->reload.text[params[PARAM_REQUIREPASS].text];
@@ -42,7 +42,8 @@ reloaded_take(struct engine *e)
 {
     struct config_page_sh *page = &e->control->config;
     struct param_value v = {0};
-    if (atomic_load_explicit(&page->reload_whole, memory_order_acquire) == 0 || !follow_password(e))
+    if (atomic_load_explicit(&page->reload_whole, memory_order_acquire) == 0 ||
+        !apply_requirepass(e))
         return;
     config_enter(e);
     struct config_sh *next = config_begin(e);
@@ -55,6 +56,6 @@ reloaded_take(struct engine *e)
     tls_change_announce(e->control);
     config_publish(e);
     config_leave(e);
-    /* behind the publication: after a death in between the same is copied twice */
+    /* This follows the publication, so a death in between only copies the same values twice. */
     atomic_store_explicit(&page->reload_whole, 0, memory_order_release);
 }

@@ -1,15 +1,15 @@
-/* reloaded.h - after SIGHUP: the parameters that the master read anew become live.
+/* reloaded.h - applies the parameters that the master has read again after SIGHUP.
  *
  * The master takes no lock of the region, so it only publishes them (master/settings/reload.c).
  *
- * Process: housekeeper. Locks: CONFIG, CHANNELS. Crash: done again by the next housekeeper.
+ * Process: housekeeper. Locks: CONFIG, CHANNELS. Crash: the next housekeeper applies them again.
  */
 #ifndef KVSTASH_HOUSEKEEPER_RELOADED_H
 #define KVSTASH_HOUSEKEEPER_RELOADED_H
 
 #include "runtime/server/engine.h"
 
-/* Each turn. */
+/* Call it in each turn. */
 void reloaded_take(struct engine *e);
 
 #endif

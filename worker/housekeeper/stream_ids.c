@@ -1,4 +1,4 @@
-/* stream_ids.c - see stream_ids.h. */
+/* stream_ids.c - finds streams, and frees their expired idempotent ids (see stream_ids.h). */
 #include "worker/housekeeper/stream_ids.h"
 
 #include <string.h>
@@ -13,7 +13,7 @@
 #define SEGMENTS 4u /* under one lock */
 #define LOCKS 16u   /* taken in one turn */
 
-struct look {
+struct scan {
     struct stream_ids *w;
     struct shm_region *region;
     unsigned shard;
@@ -22,7 +22,7 @@ struct look {
 /* ---- finding --------------------------------------------------------------------------------- */
 
 static void
-note_if_it_has_ids(const struct look *l, struct shm_entry_sh *entry)
+note_if_it_has_ids(const struct scan *l, struct shm_entry_sh *entry)
 {
     struct buf *found = &l->w->found;
     struct type_at at;
@@ -40,9 +40,9 @@ note_if_it_has_ids(const struct look *l, struct shm_entry_sh *entry)
 }
 
 static void
-look_at_segment(void *arg, struct shm_segment_sh *s)
+scan_segment(void *arg, struct shm_segment_sh *s)
 {
-    const struct look *l = arg;
+    const struct scan *l = arg;
     for (unsigned b = 0; b < s->buckets; b++) {
         for (unsigned i = 0; i < SHM_BUCKET_SLOTS; i++) {
             if (!s->bucket[b].slot[i])
@@ -55,25 +55,25 @@ look_at_segment(void *arg, struct shm_segment_sh *s)
     }
 }
 
-/* Some segments of the tree. A busy shard waits for the next walk. */
+/* Scans some segments of the tree. A busy shard waits for the next walk. */
 static void
-find_some(struct stream_ids *w, struct engine *e)
+scan_some_segments(struct stream_ids *w, struct engine *e)
 {
     uint16_t shard = (uint16_t)(w->tree / e->region->databases);
-    struct look look = {.w = w, .region = e->region, .shard = shard};
+    struct scan look = {.w = w, .region = e->region, .shard = shard};
     struct shm_tree t = shm_tree_of_db(e->region, shard, w->tree % e->region->databases);
     uint64_t cursor = w->cursor ? w->cursor : (uint64_t)shard << 1 << (63 - t.skip_bits);
     shm_tx_enter_read(&e->tx, &shard, 1);
     bool more = e->tx.want == SHM_WANT_NOTHING;
     for (unsigned i = 0; i < SEGMENTS && more; i++)
-        more = shm_table_walk(&t, &cursor, look_at_segment, &look);
+        more = shm_table_walk(&t, &cursor, scan_segment, &look);
     shm_tx_leave_read(&e->tx);
     w->found_in = w->tree;
     w->cursor = more ? cursor : 0;
     w->tree += !more;
 }
 
-/* Goes on to a tree with keys. False: the walk has ended. */
+/* Advances to a tree with keys. False: the walk has ended. */
 static bool
 find_tree(struct stream_ids *w, const struct shm_region *r)
 {
@@ -88,7 +88,7 @@ find_tree(struct stream_ids *w, const struct shm_region *r)
 
 /* ---- freeing --------------------------------------------------------------------------------- */
 
-/* A look-up for writing would delete an expired key, which is not always this server's to do. */
+/* A look-up for writing would delete an expired key, which this server may not always do. */
 static bool
 find_stream(struct cmd *c, unsigned db, const char *name, size_t len, struct key_ref *ref)
 {
@@ -100,9 +100,9 @@ find_stream(struct cmd *c, unsigned db, const char *name, size_t len, struct key
     return !expired && keyspace_find(c, db, name, len, true, ref);
 }
 
-/* One step in the first stream that was found. After a failure it waits for the next walk. */
+/* Frees some ids of the first stream found. After a failure the stream waits for the next walk. */
 static void
-free_some(struct stream_ids *w, struct engine *e)
+free_some_ids(struct stream_ids *w, struct engine *e)
 {
     struct cmd c;
     struct key_ref ref;
@@ -134,9 +134,9 @@ stream_ids_turn(struct stream_ids *w, struct engine *e, int64_t now_ns)
         return false;
     for (unsigned i = 0; i < LOCKS; i++) {
         if (buf_pending(&w->found) > 0) {
-            free_some(w, e);
+            free_some_ids(w, e);
         } else if (find_tree(w, e->region)) {
-            find_some(w, e);
+            scan_some_segments(w, e);
         } else {
             int64_t rest_ns = REST_MIN_NS + (int64_t)w->keys * REST_A_KEY_NS;
             buf_destroy(&w->found);

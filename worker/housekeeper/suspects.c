@@ -1,4 +1,4 @@
-/* suspects.c - see suspects.h. */
+/* suspects.c - checks one suspect shard at a time (see suspects.h). */
 #include "worker/housekeeper/suspects.h"
 
 #include <time.h>
@@ -31,7 +31,7 @@ yield_lock(void *arg)
         return true;
     shm_tx_leave_read(a->tx);
     nanosleep(&(struct timespec){.tv_nsec = YIELD_NS}, NULL);
-    const uint32_t patience_sum_us = a->tx->patience_sum_us; /* each wait has all of it */
+    const uint32_t patience_sum_us = a->tx->patience_sum_us; /* each wait gets the full patience */
     shm_tx_enter_read(a->tx, &a->shard, 1);
     a->tx->patience_sum_us = patience_sum_us;
     a->locked_ns = clock_ns();

@@ -1,8 +1,10 @@
-/* suspects.h - checks the shards that are suspect (shm/shm_damage.h), and switches damaged ones off.
+/* suspects.h - checks the shards that are suspect (shm/shm_damage.h), and switches damaged ones
+ * off.
  *
  * The check needs the shard's lock, and a crash is mostly a bug, not damage. So after a crash the
- * check lets others in five thousand times a second, and ends when one of them writes. It keeps the
- * lock only if there is evidence, or after crashes have caused SUSPECTS_TRIES such tries in vain.
+ * check releases the lock five thousand times a second, and gives up when another process writes.
+ * It keeps the lock only if there is evidence, or after crashes have caused SUSPECTS_TRIES such
+ * failed tries.
  *
  * Process: housekeeper. Locks: one shard's, to read. Crash: the shard stays suspect.
  */

@@ -1,4 +1,4 @@
-/* users_file.c - see users_file.h. */
+/* users_file.c - writes and renames kvstash.users (see users_file.h). */
 #include "worker/housekeeper/users_file.h"
 
 #include <errno.h>
@@ -64,9 +64,9 @@ users_file_note_result(struct users_file *f)
             f->dir);
 }
 
-/* Makes `list` the one last seen, and takes its bytes. */
+/* Makes `list` the one last seen, and takes ownership of its bytes. */
 static void
-users_file_see(struct users_file *f, const struct buf *list, bool replaces)
+users_file_adopt_list(struct users_file *f, const struct buf *list, bool replaces)
 {
     struct buf difference = {0};
     if (replaces && f->list.len > 0)
@@ -98,13 +98,13 @@ users_file_begin(struct users_file *f, struct engine *e)
     const bool is_list = acl_list_write(&users, users.version, &list);
     config_read_text(e, PARAM_DIR, f->dir);
     if (is_list)
-        users_file_see(f, &list, replaced > f->changes && replaced <= users.changes);
+        users_file_adopt_list(f, &list, replaced > f->changes && replaced <= users.changes);
     else
         buf_destroy(&list);
     f->engine = e;
     f->changes = users.changes;
     if (users.version == 0) {
-        atomic_store(&a->filed, users.changes); /* they are no list yet */
+        atomic_store(&a->filed, users.changes); /* no list exists yet */
     } else if (is_due && is_list) {
         f->has_thread = pthread_create(&f->thread, NULL, users_file_write, f) == 0;
         if (!f->has_thread) {
@@ -128,7 +128,7 @@ users_file_retire(struct users_file *f, struct engine *e)
     atomic_store(&acl_shared(e->control)->filed, 0); /* the setting may be on again next turn */
     if (access(path, F_OK) != 0)
         return;
-    if (rename(old, older) == 0) /* after a lock-out by another list, only it has the own users */
+    if (rename(old, older) == 0) /* after a lock-out, only it has this server's users */
         log_notice("acl-replicate is off: renamed the users before the last list to %s", older);
     if (rename(path, old) == 0)
         log_notice("acl-replicate is off: renamed the replicated users to %s", old);

@@ -1,4 +1,4 @@
-/* users_file.h - acl-replicate: the housekeeper keeps the users in force in kvstash.users.
+/* users_file.h - with acl-replicate, saves the current ACL users in kvstash.users.
  *
  * The master starts with that file (master/settings/filed_users.h), so users count while the data
  * load, and stay when a backup replaces the data. Without the setting the file gets the ending
@@ -24,7 +24,7 @@ struct users_file {
     bool has_thread;
     pthread_t thread;
     int64_t failed_ms; /* 0: the last write has succeeded */
-    /* ---- the thread's while it runs ---- */
+    /* ---- the thread owns these while it runs ---- */
     const struct engine *engine;
     char dir[PARAM_TEXT_MAX];
     struct buf list;   /* the users as last seen; empty: none since the setting was turned on */
