@@ -1,7 +1,7 @@
-/* client_filter.c - conditions about clients (see client_filter.h).
+/* client_filter.c - parses and tests the conditions of a client filter (see client_filter.h).
  *
- * One row tells all about a word: how its value is read, and whether a client fits. Of a word that is
- * said twice the last one counts, but ids add up, as in Valkey.
+ * Each word has one row, which reads its value and tests a client. If a word occurs twice, the last
+ * one counts; but ids add up, as in Valkey.
  */
 #include "runtime/clients/client_filter.h"
 
@@ -18,7 +18,8 @@
 struct client_word {
     const char *name;
     bool may_not; /* there is NOT-name, too */
-    /* Reads the value at argument i. Returns how many arguments it took; 0: an error was replied. */
+    /* Reads the value at argument i. Returns how many arguments it took; 0: an error was
+     * replied. */
     int (*read)(struct cmd *c, int i, struct client_condition *k);
     bool (*fits)(const struct client_condition *k, const struct client_sh *v, int64_t now_ms);
 };
@@ -52,7 +53,7 @@ fits_laddr(const struct client_condition *k, const struct client_sh *v, int64_t 
     return is_text(k->value, v->local, strlen(v->local));
 }
 
-/* The address without its port; of IPv6 without brackets, too. */
+/* Compares the address without its port, and for IPv6 without brackets. */
 static bool
 fits_ip(const struct client_condition *k, const struct client_sh *v, int64_t now_ms)
 {
@@ -95,9 +96,11 @@ fits_user(const struct client_condition *k, const struct client_sh *v, int64_t n
     return is_name(k->value, v->user, sizeof v->user);
 }
 
-/* What parts add to the client's line: " name=value". The value was cut to fit `room`. */
+/* Compares a field " name=value" that parts add to the client's line. The value was cut to fit
+ * `room`. */
 static bool
-is_told(const struct client_condition *k, const struct client_sh *v, const char *name, size_t room)
+matches_extra_field(
+    const struct client_condition *k, const struct client_sh *v, const char *name, size_t room)
 {
     const char *at = strstr(v->more, name);
     const struct resp_arg cut = {
@@ -109,14 +112,14 @@ static bool
 fits_lib_name(const struct client_condition *k, const struct client_sh *v, int64_t now_ms)
 {
     (void)now_ms;
-    return is_told(k, v, " lib-name=", CLIENTS_LIB_NAME_MAX);
+    return matches_extra_field(k, v, " lib-name=", CLIENTS_LIB_NAME_MAX);
 }
 
 static bool
 fits_lib_ver(const struct client_condition *k, const struct client_sh *v, int64_t now_ms)
 {
     (void)now_ms;
-    return is_told(k, v, " lib-ver=", CLIENTS_LIB_VER_MAX);
+    return matches_extra_field(k, v, " lib-ver=", CLIENTS_LIB_VER_MAX);
 }
 
 /* ---- letters --------------------------------------------------------------------------------- */
@@ -144,7 +147,7 @@ has_letters(const struct resp_arg *value, const char *text, size_t len)
     return true;
 }
 
-/* With those that only other servers have. */
+/* It also accepts flags that only other servers have. */
 static int
 read_flags(struct cmd *c, int i, struct client_condition *k)
 {
@@ -221,7 +224,7 @@ by_number(const void *a, const void *b)
 
 static bool is_word(const struct cmd *c, int i);
 
-/* All numbers from here on, at least one. CLIENT LIST takes any. */
+/* Reads all numbers from here on, at least one. CLIENT LIST accepts any number. */
 static int
 read_ids(struct cmd *c, int i, struct client_condition *k)
 {
@@ -355,7 +358,7 @@ is_word(const struct cmd *c, int i)
     return find_word(c, i, &negated) || cmd_arg_is(c, i, "skipme");
 }
 
-/* The condition with this word; an empty one if the word is new. */
+/* Returns the condition with this word, or an empty one if the word is new. */
 static struct client_condition *
 make_condition(struct client_filter *f, const struct client_word *word, bool negated)
 {

@@ -1,8 +1,8 @@
-/* client_filter.h - which clients CLIENT LIST and CLIENT KILL mean.
+/* client_filter.h - parses and applies the filters of CLIENT LIST and CLIENT KILL.
  *
  *     CLIENT LIST TYPE normal NOT-USER ann IDLE 60
  *
- * Each pair of a word and its value is a condition, and a client is meant if all are true. The words
+ * Each pair of a word and its value is a condition, and a client matches if all are true. The words
  * are those of Redis 8 and Valkey 9.
  *
  * Process: workers. Locks: none. Crash: private memory.
@@ -28,12 +28,13 @@ struct client_condition {
 struct client_filter {
     unsigned n;
     struct client_condition condition[CLIENT_CONDITIONS_MAX];
-    bool skip_me; /* the client itself is not meant */
+    bool skip_me; /* the calling client never matches */
     uint64_t me;
     int64_t now_ms;
 };
 
-/* Reads the arguments from this one on. False: an error was replied. To be freed in any case. */
+/* Parses the arguments from `first` on. False: it has replied with an error. Free *f in any
+ * case. */
 bool client_filter_read(struct cmd *c, int first, struct client_filter *f);
 void client_filter_free(struct client_filter *f);
 bool client_filter_fits(const struct client_filter *f, const struct client_view *v);

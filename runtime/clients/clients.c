@@ -1,9 +1,10 @@
-/* clients.c - the records of clients (see clients.h).
+/* clients.c - writes and copies the records of clients (see clients.h).
  *
- * Spans of records form a list that hangs on the slot; a new span is whole before it is put at the head. A reader copies a
- * record between two looks at its sequence, and then looks whether the span is still the slot's. A record whose owner lost the
- * processor in the middle of a change is waited for: a client that is left out would not be killed by CLIENT KILL. Lists are
- * walked with a bound, since the slot's owner may die and another begin a new one.
+ * Each slot has a list of spans of records; a new span is complete before it becomes the head. A
+ * reader copies a record between two reads of its sequence, and then checks that the span is still
+ * the slot's. It waits for an owner that lost the processor in the middle of a change, because
+ * CLIENT KILL would miss that client. A walk over a list has a bound, since the slot's owner may
+ * die and its successor begin a new list.
  */
 #include "runtime/clients/clients.h"
 
@@ -27,17 +28,17 @@
 #include "shm/alloc/shm_headroom.h"
 #include "shm/alloc/shm_span.h"
 
-#define SPINS 100      /* a change takes some nanoseconds */
-#define WAIT_NS 100000 /* behind them, for an owner that does not run */
-#define WAITS_MAX 2000 /* 200 ms: one that was stopped is not waited for any longer */
-#define REPLY_SHORT                                                                                \
-    16384u             /* up to here what waits to be sent is obl, as in Redis, beyond it omem */
-#define FEW_SPANS 16u  /* of records fit even a small full replica */
-#define CHAIN_MAX 4096 /* spans of one slot that a reader follows */
+#define SPINS 100          /* a change takes some nanoseconds */
+#define WAIT_NS 100000     /* after the spins, for an owner that is not running */
+#define WAITS_MAX 2000     /* 200 ms: the limit for an owner that was stopped */
+#define REPLY_SHORT 16384u /* unsent bytes up to this are obl, as in Redis; more are omem */
+#define FEW_SPANS 16u      /* of records fit even a small full replica */
+#define CHAIN_MAX 4096     /* spans of one slot that a reader follows */
 
-/* ---- the worker's side ------------------------------------------------------------------------------------------------ */
+/* ---- the worker's side ----------------------------------------------------------------------- */
 
-/* Behind the place of the last one, which saves who takes thousands of clients over from looking at all each time. */
+/* The search continues after the last free record found, so that a takeover of thousands of clients
+ * does not scan all records each time. */
 static struct {
     const struct engine *of;
     struct clients_span_sh *span;
@@ -45,7 +46,7 @@ static struct {
 } last;
 
 static struct client_sh *
-find_next(const struct engine *e)
+find_next_free(const struct engine *e)
 {
     for (; last.of == e && last.next < CLIENTS_PER_SPAN; last.next++)
         if (atomic_load_explicit(&last.span->client[last.next].id, memory_order_relaxed) == 0)
@@ -56,7 +57,7 @@ find_next(const struct engine *e)
 static struct client_sh *
 find_free(struct engine *e)
 {
-    struct client_sh *next = find_next(e);
+    struct client_sh *next = find_next_free(e);
     if (next)
         return next;
     uint64_t off = atomic_load(&e->region->slots[e->slot].own_spans);
@@ -73,10 +74,10 @@ find_free(struct engine *e)
     return NULL;
 }
 
-/* Records are never freed, so a crowd must leave the spans that a snapshot needs. If something else
- * has taken the headroom, clients still come in: one of them may have to make room. */
+/* Records are never freed, so many clients must leave the spans that a snapshot needs. If something
+ * else has taken the headroom, clients still come in: one of them may have to make room. */
 static bool
-may_grow(const struct engine *e)
+may_add_span(const struct engine *e)
 {
     struct shm_region *r = e->region;
     if (atomic_load(&r->slots[e->slot].own_spans) == 0 || shm_headroom_admits(r, SHM_RANK_SERVER))
@@ -91,9 +92,9 @@ may_grow(const struct engine *e)
         e->control->workers + FEW_SPANS + shm_headroom_spans(r) / 2;
 }
 
-/* One more span of records at the head of the slot's list. */
+/* Adds a span of records at the head of the slot's list. */
 static bool
-grow(struct engine *e)
+add_record_span(struct engine *e)
 {
     _Atomic uint64_t *records = &e->control->slot[e->slot].client_records;
     if (atomic_load(&e->region->slots[e->slot].own_spans) == 0)
@@ -142,7 +143,7 @@ put_text(char *to, size_t room, const char *from)
 bool
 clients_have_room(struct engine *e)
 {
-    return find_free(e) || (may_grow(e) && grow(e));
+    return find_free(e) || (may_add_span(e) && add_record_span(e));
 }
 
 void
@@ -150,15 +151,16 @@ clients_reserve(struct engine *e)
 {
     struct control_slot_sh *own = &e->control->slot[e->slot];
     const uint64_t wanted = atomic_load(&own->clients) + CLIENTS_PER_SPAN / 2;
-    if (atomic_load(&own->client_records) < wanted && may_grow(e))
-        grow(e);
+    if (atomic_load(&own->client_records) < wanted && may_add_span(e))
+        add_record_span(e);
 }
 
 bool
 clients_add(struct engine *e, struct session *s)
 {
     const bool is_resumed = s->created_ms != 0; /* another worker has admitted and served it */
-    struct client_sh *r = clients_have_room(e) || (is_resumed && grow(e)) ? find_free(e) : NULL;
+    struct client_sh *r = clients_have_room(e) || (is_resumed && add_record_span(e)) ? find_free(e)
+                                                                                     : NULL;
     if (!r || !hashed_add(&e->sessions, &s->by_id, s->id))
         return false;
     s->record = r;
@@ -201,7 +203,7 @@ clients_update(struct engine *e, struct session *s)
 {
     struct client_sh *r = s->record;
     (void)e;
-    conn_mark.renamed |= conn_mark.out != NULL; /* else it is a regular look */
+    conn_mark.renamed |= conn_mark.out != NULL; /* else the cron is calling */
     begin_change(r);
     r->active_ms = s->last_ms;
     r->db = s->db;
@@ -249,7 +251,7 @@ clients_update_buffers(struct session *s)
     end_change(r);
 }
 
-/* ---- everybody's side --------------------------------------------------------------------------------------------------- */
+/* ---- everybody's side ------------------------------------------------------------------------ */
 
 static bool
 try_copy(const struct client_sh *r, struct client_sh *copy)
@@ -262,7 +264,8 @@ try_copy(const struct client_sh *r, struct client_sh *copy)
     return atomic_load_explicit(&r->seq, memory_order_relaxed) == before;
 }
 
-/* A whole copy of a record of a slot's worker; false if it is free or marked, or the worker died or stands still in the middle of a change. */
+/* Makes a consistent copy of a record. False: it is free or marked, or its worker has died or
+ * stopped in the middle of a change. */
 static bool
 copy_record(
     const struct engine *e, unsigned slot, const struct client_sh *r, struct client_sh *copy)
@@ -299,9 +302,9 @@ add_view(struct views *v, const struct client_sh *copy, struct client_sh *record
     return true;
 }
 
-/* The records of one span, as long as it stays the slot's. False: no private memory. */
+/* Copies the records of one span, if it stays the slot's. False: no private memory. */
 static bool
-add_span(struct engine *e, struct views *v, unsigned slot, shm_off off, uint64_t *next)
+copy_span(struct engine *e, struct views *v, unsigned slot, shm_off off, uint64_t *next)
 {
     uint64_t number = shm_span_of(e->region, off),
              word = atomic_load(&e->region->span_words[number]);
@@ -344,13 +347,13 @@ by_id(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-/* All clients of one process. False: no private memory. */
+/* Copies all records of one process. False: no private memory. */
 static bool
-add_slot(struct engine *e, struct views *v, unsigned slot)
+copy_slot(struct engine *e, struct views *v, unsigned slot)
 {
     uint64_t off = atomic_load(&e->region->slots[slot].own_spans);
     for (unsigned i = 0; off && i < CHAIN_MAX && is_span_offset(e->region, off); i++)
-        if (!add_span(e, v, slot, off, &off))
+        if (!copy_span(e, v, slot, off, &off))
             return false;
     return true;
 }
@@ -364,8 +367,8 @@ clients_all(struct engine *e, size_t *n)
     v.cap = 1;
     bool ok = true;
     for (unsigned slot = 0; ok && slot < e->control->workers; slot++)
-        ok = add_slot(e, &v, slot);
-    if (!ok || !add_slot(e, &v, e->control->first_slot[SHM_PROC_REPLICATOR])) {
+        ok = copy_slot(e, &v, slot);
+    if (!ok || !copy_slot(e, &v, e->control->first_slot[SHM_PROC_REPLICATOR])) {
         free(v.view);
         return NULL;
     }
@@ -381,7 +384,7 @@ clients_some(struct engine *e, struct clients_place *at, size_t *n)
     uint64_t off = at->off ? at->off : atomic_load(&e->region->slots[at->slot].own_spans);
     at->off = 0;
     if (off && at->spans++ < CHAIN_MAX && is_span_offset(e->region, off) &&
-        !add_span(e, &v, at->slot, off, &at->off))
+        !copy_span(e, &v, at->slot, off, &at->off))
         v.n = 0;
     if (at->off == 0)
         *at = (struct clients_place){.slot = (at->slot + 1) % e->control->workers};
@@ -393,7 +396,7 @@ bool
 clients_one(struct engine *e, unsigned slot, uint64_t id, struct client_view *v)
 {
     struct views found = {.only = id, .view = malloc(sizeof *v), .cap = 1};
-    bool is = found.view && slot < e->control->workers && add_slot(e, &found, slot) && found.n > 0;
+    bool is = found.view && slot < e->control->workers && copy_slot(e, &found, slot) && found.n > 0;
     if (is)
         *v = found.view[0];
     free(found.view);
@@ -406,7 +409,8 @@ mark_record(struct engine *e, const struct client_view *v)
 {
     if (!v->record || atomic_load(&v->record->id) != v->copy.id)
         return false;
-    /* Another client's record by now, or, if its worker died, memory of some key? Then ~id does not stand there, and nothing happens. */
+    /* The memory may be another client's record by now, or some key's if the worker has died. Then
+     * it does not hold ~id, and nothing changes. */
     uint64_t alive = ~v->copy.id;
     if (!atomic_compare_exchange_strong(&v->record->kill, &alive, v->copy.id) &&
         alive != v->copy.id)
@@ -417,7 +421,8 @@ mark_record(struct engine *e, const struct client_view *v)
     return true;
 }
 
-/* The mark in the table of connections outlives the worker, and goes along with a move. NULL: the client is not there. */
+/* The mark in the table of connections outlives the worker, and goes along with a move. NULL: the
+ * client is not there. */
 static const struct conn_sh *
 mark_table(const struct client_view *v)
 {
@@ -431,8 +436,8 @@ mark_table(const struct client_view *v)
     return c;
 }
 
-/* A worker that takes a client lists it, and then looks at the table's mark (worker/takeover.c). So it sees that
- * mark, or the client is found in its list here. */
+/* A worker that receives a client lists it, and then reads the table's mark (worker/takeover.c). So
+ * either it sees the mark, or this finds the client in its list. */
 bool
 clients_kill(struct engine *e, const struct client_view *v)
 {

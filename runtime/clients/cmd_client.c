@@ -1,6 +1,8 @@
-/* cmd_client.c - CLIENT: the connection itself, and all connections of all workers.
+/* cmd_client.c - CLIENT ID, SETNAME, LIST, KILL, PAUSE, UNBLOCK and their kin, over the clients of
+ * all workers.
  *
- * Process: workers. Locks: none; other workers' clients are read and marked through clients/clients.h.
+ * Process: workers. Locks: none; other workers' clients are read and marked through
+ * clients/clients.h.
  */
 #include "runtime/clients/cmd_client.h"
 
@@ -22,7 +24,7 @@ cmd_client_id(struct cmd *c)
     resp_out_int(c->out, (int64_t)c->session->id);
 }
 
-/* ---- names --------------------------------------------------------------------------------------------------------------- */
+/* ---- names ----------------------------------------------------------------------------------- */
 
 void
 cmd_client_getname(struct cmd *c)
@@ -60,9 +62,9 @@ cmd_client_setname(struct cmd *c)
         resp_out_ok(c->out);
 }
 
-/* ---- LIST, INFO ------------------------------------------------------------------------------------------------------------- */
+/* ---- LIST, INFO ------------------------------------------------------------------------------ */
 
-/* The request's own bytes: to Redis they wait for being run until the reply is written. */
+/* The size of the request, which Redis counts as pending input until the reply is written. */
 static uint64_t
 request_bytes(const struct cmd *c)
 {
@@ -126,9 +128,9 @@ cmd_client_info(struct cmd *c)
     reply_lines(c, &text);
 }
 
-/* ---- KILL --------------------------------------------------------------------------------------------------------------------- */
+/* ---- KILL ------------------------------------------------------------------------------------ */
 
-/* Closes another worker's client, or another one of this. */
+/* Closes a client other than the caller, on any worker. */
 static bool
 kill_one(struct cmd *c, const struct client_view *v)
 {
@@ -168,7 +170,8 @@ kill_matching(struct cmd *c, const struct client_filter *f, const struct resp_ar
     return killed;
 }
 
-/* Answers when nobody runs a command of a killed client any more; a batch looks at the kill marks before each command. */
+/* Replies once no command of a killed client runs any more. A batch checks the kill marks before
+ * each command. */
 static void
 reply_killed(struct cmd *c)
 {
@@ -195,7 +198,7 @@ cmd_client_kill(struct cmd *c)
         reply_killed(c);
 }
 
-/* ---- the rest --------------------------------------------------------------------------------------------------------------------- */
+/* ---- the rest -------------------------------------------------------------------------------- */
 
 void
 cmd_client_reply(struct cmd *c)
@@ -225,7 +228,7 @@ cmd_client_no_evict(struct cmd *c)
         cmd_error_syntax(c);
         return;
     }
-    clients_update(c->engine, c->session); /* who looks for the largest sees it at once */
+    clients_update(c->engine, c->session); /* so that client eviction sees it at once */
     resp_out_ok(c->out);
 }
 
@@ -260,8 +263,8 @@ cmd_client_pause(struct cmd *c)
     struct control_sh *control = c->engine->control;
     int64_t running = atomic_load(&control->pause_until_ms);
     atomic_store(&control->pause_all, all);
-    atomic_store(&control->pause_until_ms,
-        running > until ? running : until); /* another one's pause is not cut short */
+    atomic_store(
+        &control->pause_until_ms, running > until ? running : until); /* a longer pause stays */
     if (cmd_await_others(c))
         resp_out_ok(c->out);
 }
@@ -273,7 +276,7 @@ cmd_client_unpause(struct cmd *c)
     resp_out_ok(c->out);
 }
 
-/* Ends the waiting of the client with this id, wherever it is. False: it does not wait, or is not there. */
+/* Unblocks the client with this id, on any worker. False: it is not blocked, or does not exist. */
 static bool
 unblock(struct cmd *c, uint64_t id, bool error)
 {

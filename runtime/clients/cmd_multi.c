@@ -1,15 +1,15 @@
 /* cmd_multi.c - MULTI, EXEC, DISCARD.
  *
- * EXEC runs what was collected (multi.h) in one transaction (exec_block.h), but for what may have to
- * wait for other processes or servers: administration, which changes no data, and MIGRATE. That runs
- * when the transaction has committed and no lock is held, in its order, and the client gets all
- * replies when the last has come.
+ * EXEC runs the queued commands (multi.h) in one transaction (exec_block.h), except those that may
+ * have to wait for other processes or servers: administration, which changes no data, and MIGRATE.
+ * These run in their order after the commit, with no lock held. The client gets all replies when
+ * the last one is ready.
  *
  * With SESSION_ROLLS_BACK the first error undoes all commands (exec_savepoint.h). The transaction
  * commits all the same, because it also ends the client's WATCH.
  *
  * Process: workers. Locks: the shards of all commands. Crash: the transaction's; a worker that dies
- * behind the commit leaves administration undone that nobody was told of.
+ * after the commit may leave administrative commands undone, but the client has no reply for them.
  */
 #include "runtime/clients/cmd_multi.h"
 
@@ -38,9 +38,9 @@
 
 #define REFUSAL_MAX 512
 
-/* The client is as it was before MULTI, and before WATCH. */
+/* Ends the client's MULTI and WATCH. */
 static void
-end(struct engine *e, struct session *s)
+end_multi_and_watch(struct engine *e, struct session *s)
 {
     multi_end(e, s);
     watch_end(e, s);
@@ -64,7 +64,7 @@ cmd_discard(struct cmd *c)
         cmd_error(c, "ERR DISCARD without MULTI");
         return;
     }
-    end(c->engine, c->session);
+    end_multi_and_watch(c->engine, c->session);
     resp_out_ok(c->out);
 }
 
@@ -72,7 +72,7 @@ cmd_discard(struct cmd *c)
 
 /* Does something remain to be done for the command when the transaction has committed? */
 static bool
-goes_on_behind(const struct command_row *row)
+has_work_after_commit(const struct command_row *row)
 {
     return command_runs_behind(row) || row->finish;
 }
@@ -84,7 +84,7 @@ expect_all(struct exec_block *b, struct multi *m)
     m->failed = 0;
     for (int i = 0; i < m->count; i++) {
         struct multi_command *q = &m->command[i];
-        q->behind = goes_on_behind(q->row);
+        q->behind = has_work_after_commit(q->row);
         m->parted |= q->behind;
         if (!command_runs_behind(q->row) && !exec_block_expect(b, q->row, q->argc, q->argv))
             return false;
@@ -101,7 +101,7 @@ reply_of(struct cmd *c, struct multi_command *q)
     return redis_out(c->engine, c->session->resp, to);
 }
 
-/* Stops where the whole cannot go on, or is to be rolled back (m->failed). */
+/* Stops when the transaction cannot continue, or must be rolled back (m->failed). */
 static void
 run_all(struct exec_block *b, struct multi *m)
 {
@@ -173,7 +173,7 @@ keep_remains(struct cmd *c, const struct multi *m)
     buf_destroy(&unheard);
 }
 
-/* Apart, because a savepoint is large. The reply begins at `mark`. */
+/* Not inlined, because a savepoint is large. The reply begins at `mark`. */
 static APART void
 run_all_or_none(struct exec_block *b, struct multi *m, size_t mark)
 {
@@ -188,7 +188,7 @@ run_all_or_none(struct exec_block *b, struct multi *m, size_t mark)
     keep_remains(c, m);
 }
 
-/* What was run counts as if it had come alone. */
+/* Each command that ran counts in the statistics as if it had come alone. */
 static void
 account_all(struct cmd *c, struct multi *m)
 {
@@ -213,10 +213,10 @@ account_all(struct cmd *c, struct multi *m)
     }
 }
 
-/* Takes the shards, and runs all unless a watched key was changed. Whatever comes of it is the
- * transaction's. */
+/* Takes the shards, and runs all commands unless a watched key has changed. The caller commits or
+ * undoes the result. */
 static void
-run_or_not(struct exec_block *b, struct multi *m)
+run_unless_changed(struct exec_block *b, struct multi *m)
 {
     struct cmd *c = b->outer;
     const size_t mark = c->out->buf->len;
@@ -238,7 +238,7 @@ run_or_not(struct exec_block *b, struct multi *m)
         run_all(b, m);
 }
 
-/* All that needs the data. False: it comes again, or was refused. */
+/* Runs all commands that need the data. False: EXEC must run again, or was refused. */
 static bool
 run_transaction(struct cmd *c, struct multi *m)
 {
@@ -260,7 +260,7 @@ run_transaction(struct cmd *c, struct multi *m)
     struct acl_user *user = acl_users_refer(s->user);
     if (s->watch)
         observing_add_shards(c->engine, s->watch, b.shards);
-    run_or_not(&b, m);
+    run_unless_changed(&b, m);
     cmd_leave_read(c);
     m->moved = s->db != db || s->resp != resp || s->flags != flags || s->user != user;
     if (c->tx->active || c->tx->want != SHM_WANT_NOTHING) /* else none of them needed data */
@@ -279,9 +279,10 @@ run_transaction(struct cmd *c, struct multi *m)
     return false;
 }
 
-/* ---- behind it ------------------------------------------------------------------------------ */
+/* ---- after the commit ---- */
 
-/* Runs a command that is no part of the transaction, or the rest of one that is. False: it comes again. */
+/* Runs a command that is no part of the transaction, or the rest of one that is. False: it must run
+ * again. */
 static bool
 finish_one(struct cmd *c, struct multi_command *q)
 {
@@ -327,9 +328,9 @@ reply_all(struct cmd *c, const struct multi *m)
     }
 }
 
-/* False: EXEC comes again. */
+/* False: EXEC must run again. */
 static bool
-run(struct cmd *c, struct multi *m)
+run_exec(struct cmd *c, struct multi *m)
 {
     if (!m->committed) {
         if (!run_transaction(c, m))
@@ -359,15 +360,15 @@ cmd_exec(struct cmd *c)
     }
     if (m->aborted)
         cmd_error(c, "EXECABORT Transaction discarded because of previous errors.");
-    else if (!run(c, m))
+    else if (!run_exec(c, m))
         return;
-    end(c->engine, c->session);
-    c->tx->want = SHM_WANT_NOTHING; /* what was refused has its error */
+    end_multi_and_watch(c->engine, c->session);
+    c->tx->want = SHM_WANT_NOTHING; /* a refusal has its error reply already */
 }
 
-/* Is the client sent to another node of a cluster? It acts on the error's first word. */
+/* Does the error send the client to another node of a cluster? Clients act on its first word. */
 static bool
-is_sent_on(const char *text, size_t n)
+is_cluster_redirect(const char *text, size_t n)
 {
     static const char *const words[] = {
         "MOVED ", "ASK ", "TRYAGAIN ", "CROSSSLOT ", "CLUSTERDOWN "};
@@ -385,9 +386,9 @@ cmd_exec_refused(struct engine *e, struct session *s, struct resp_out *out, size
     char error[REFUSAL_MAX];
     bool plain = n > 4 && memcmp(text, "ERR ", 4) == 0;
     snprintf(error, sizeof error, "%.*s", (int)(plain ? n - 4 : n), plain ? text + 4 : text);
-    if (!is_sent_on(text, n)) {
+    if (!is_cluster_redirect(text, n)) {
         buf_truncate(out->buf, mark);
         resp_out_errorf(out, "EXECABORT Transaction discarded because of: %s", error);
     }
-    end(e, s);
+    end_multi_and_watch(e, s);
 }

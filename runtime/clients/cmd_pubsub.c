@@ -1,7 +1,7 @@
 /* cmd_pubsub.c - SUBSCRIBE and its kin, PUBLISH, PUBSUB.
  *
- * What a client listens to stands in subscriptions.h, what all do in channels.h, how a message goes
- * from one to the other in publish.h.
+ * subscriptions.h has this worker's subscribers, channels.h has the counts of all workers, and
+ * publish.h routes the messages.
  *
  * Process: workers. Locks: CHANNELS.
  */
@@ -19,7 +19,7 @@
 #include "runtime/server/check.h"
 #include "shm/log/shm_ring.h"
 
-/* ---- listening --------------------------------------------------------------------------------- */
+/* ---- listening ------------------------------------------------------------------------------- */
 
 /* How many subscriptions the session has, of those that are counted together. */
 static int64_t
@@ -30,9 +30,9 @@ count_of(const struct session *s, enum channels_kind kind)
     return (int64_t)s->listens[CHANNELS_PLAIN].count + s->listens[CHANNELS_PATTERNS].count;
 }
 
-/* Confirmations are no replies: CLIENT REPLY does not hold them back. */
+/* Confirmations are not replies, so CLIENT REPLY does not suppress them. */
 static void
-confirm(struct cmd *c, enum channels_kind kind, const char *what)
+begin_confirmation(struct cmd *c, enum channels_kind kind, const char *what)
 {
     static const char *const prefix[] = {
         [CHANNELS_PLAIN] = "", [CHANNELS_SHARD] = "s", [CHANNELS_PATTERNS] = "p"};
@@ -42,37 +42,37 @@ confirm(struct cmd *c, enum channels_kind kind, const char *what)
 }
 
 static void
-joined(struct cmd *c, enum channels_kind kind, const char *name, size_t len)
+confirm_subscribe(struct cmd *c, enum channels_kind kind, const char *name, size_t len)
 {
-    confirm(c, kind, "subscribe");
+    begin_confirmation(c, kind, "subscribe");
     resp_out_bulk(c->out, name, len);
     resp_out_int(c->out, count_of(c->session, kind));
 }
 
 static void
-left(struct cmd *c, enum channels_kind kind, const char *name, size_t len)
+confirm_unsubscribe(struct cmd *c, enum channels_kind kind, const char *name, size_t len)
 {
-    confirm(c, kind, "unsubscribe");
+    begin_confirmation(c, kind, "unsubscribe");
     resp_out_bulk(c->out, name, len);
     resp_out_int(c->out, count_of(c->session, kind));
 }
 
 static void
-join(struct cmd *c, enum channels_kind kind)
+subscribe_to(struct cmd *c, enum channels_kind kind)
 {
-    if (subscriptions_join(c, kind, 1, joined))
+    if (subscriptions_join(c, kind, 1, confirm_subscribe))
         clients_update(c->engine, c->session);
 }
 
 static void
-leave(struct cmd *c, enum channels_kind kind)
+unsubscribe_from(struct cmd *c, enum channels_kind kind)
 {
     if (c->argc > 1 || c->session->listens[kind].count > 0) {
-        if (subscriptions_leave(c, kind, 1, left))
+        if (subscriptions_leave(c, kind, 1, confirm_unsubscribe))
             clients_update(c->engine, c->session);
         return;
     }
-    confirm(c, kind, "unsubscribe");
+    begin_confirmation(c, kind, "unsubscribe");
     resp_out_null(c->out);
     resp_out_int(c->out, count_of(c->session, kind));
 }
@@ -80,40 +80,40 @@ leave(struct cmd *c, enum channels_kind kind)
 void
 cmd_subscribe(struct cmd *c)
 {
-    join(c, CHANNELS_PLAIN);
+    subscribe_to(c, CHANNELS_PLAIN);
 }
 
 void
 cmd_ssubscribe(struct cmd *c)
 {
-    join(c, CHANNELS_SHARD);
+    subscribe_to(c, CHANNELS_SHARD);
 }
 
 void
 cmd_psubscribe(struct cmd *c)
 {
-    join(c, CHANNELS_PATTERNS);
+    subscribe_to(c, CHANNELS_PATTERNS);
 }
 
 void
 cmd_unsubscribe(struct cmd *c)
 {
-    leave(c, CHANNELS_PLAIN);
+    unsubscribe_from(c, CHANNELS_PLAIN);
 }
 
 void
 cmd_sunsubscribe(struct cmd *c)
 {
-    leave(c, CHANNELS_SHARD);
+    unsubscribe_from(c, CHANNELS_SHARD);
 }
 
 void
 cmd_punsubscribe(struct cmd *c)
 {
-    leave(c, CHANNELS_PATTERNS);
+    unsubscribe_from(c, CHANNELS_PATTERNS);
 }
 
-/* In RESP2 a reply could not be told from a message. */
+/* In RESP2 a client could not distinguish a reply from a message. */
 bool
 check_listening(const struct check_request *q)
 {
@@ -126,27 +126,27 @@ check_listening(const struct check_request *q)
     return true;
 }
 
-/* ---- publishing -------------------------------------------------------------------------------- */
+/* ---- publishing ------------------------------------------------------------------------------ */
 
-/* A message that goes to the client itself, which RESP3 allows, came before the reply until Redis 7.2, and
- * comes behind it since. */
+/* In RESP3 a client can receive its own message. That comes before the reply until Redis 7.2, and
+ * after it from then on. */
 static void
-hear_own(struct cmd *c)
+deliver_own_message(struct cmd *c)
 {
     struct engine *e = c->engine;
     if (session_listens(c->session) && e->hooks.hear && !redis_is(e, REDIS_7_2))
         e->hooks.hear(e->hooks.arg, shm_mail_end(e->region, e->slot));
 }
 
-/* Who else gets the message, for clients of their own? */
+/* The other servers that get the message for their own clients. */
 enum others {
     OTHERS_NONE,
     OTHERS_FOLLOWERS, /* with the stream of changes */
-    OTHERS_NODES,     /* of the cluster, and with them the followers */
+    OTHERS_NODES,     /* of the cluster, which includes the replicas */
 };
 
 static enum others
-others(const struct engine *e)
+other_receivers(const struct engine *e)
 {
     if (e->broadcasts)
         return OTHERS_NODES;
@@ -154,7 +154,7 @@ others(const struct engine *e)
 }
 
 static void
-tell_others(struct cmd *c, enum channels_kind kind, enum others to)
+forward_to_servers(struct cmd *c, enum channels_kind kind, enum others to)
 {
     if (to == OTHERS_NODES)
         publish_broadcast(c->engine, c->session, kind, cmd_arg(c, 1), cmd_arg_len(c, 1),
@@ -167,8 +167,8 @@ tell_others(struct cmd *c, enum channels_kind kind, enum others to)
         (const struct shm_effect_arg *)(const void *)c->argv);
 }
 
-/* Among other commands it is sent if and when all of them commit: what runs again must not have said
- * anything. The channel is argument number `at`. */
+/* Inside EXEC or a script the message is sent only when the whole commits, so a repeated run sends
+ * nothing twice. The channel is argument number `at`. */
 static enum publish_result
 try_publish(
     struct cmd *c, enum channels_kind kind, int at, enum others to, bool unlocked, uint64_t *count)
@@ -184,7 +184,7 @@ try_publish(
         publish_post(c->engine, kind, *count, channel, clen, text, len);
     if (to == OTHERS_FOLLOWERS && !unlocked && !channels_enter(c->engine))
         return PUBLISH_FAILED;
-    tell_others(c, kind, to);
+    forward_to_servers(c, kind, to);
     if (c->inside)
         return PUBLISH_SENT;
     enum publish_result result = PUBLISH_FAILED;
@@ -193,7 +193,7 @@ try_publish(
     else if (shm_tx_commit(c->tx))
         result = PUBLISH_SENT;
     if (result == PUBLISH_SENT)
-        hear_own(c);
+        deliver_own_message(c);
     return result;
 }
 
@@ -226,7 +226,7 @@ publish_own(struct cmd *c, enum channels_kind kind)
     uint64_t count;
     if (!has_memory_for_copy(c, kind))
         c->tx->want = SHM_WANT_HEAP;
-    else if (publish(c, kind, 1, others(c->engine), &count))
+    else if (publish(c, kind, 1, other_receivers(c->engine), &count))
         resp_out_int(c->out, (int64_t)count);
 }
 
@@ -248,7 +248,7 @@ static void
 publish_here(struct cmd *c, enum channels_kind kind)
 {
     uint64_t count;
-    c->again = c->engine->exec.busy; /* a slow script is in the midst of the worker's transaction */
+    c->again = c->engine->exec.busy; /* a slow script is using the worker's transaction */
     if (c->again || !publish(c, kind, 2, OTHERS_NONE, &count))
         return;
     atomic_fetch_add_explicit(
@@ -268,7 +268,7 @@ cmd_kvstash_spublish(struct cmd *c)
     publish_here(c, CHANNELS_SHARD);
 }
 
-/* ---- PUBSUB ------------------------------------------------------------------------------------- */
+/* ---- PUBSUB ---------------------------------------------------------------------------------- */
 
 struct listing {
     struct cmd *c;
@@ -276,10 +276,10 @@ struct listing {
     size_t n;
 };
 
-/* A name that lies in pieces is compared as a whole; without memory for that it is left out, and the
- * reply fails for want of it too. */
+/* A long name is copied for the comparison. Without memory for that it is left out, and the reply
+ * fails too. */
 static bool
-fits(const struct listing *l, const struct string_view *name)
+matches_pattern(const struct listing *l, const struct string_view *name)
 {
     struct buf text;
     if (!l->pattern)
@@ -302,14 +302,14 @@ list_one(void *arg, const struct shm_entry_sh *entry)
     struct listing *l = arg;
     struct string_view name;
     type_string_view_key(&name, l->c->engine->region, entry);
-    if (!fits(l, &name))
+    if (!matches_pattern(l, &name))
         return;
     cmd_out_view(l->c, &name);
     l->n++;
 }
 
 static void
-list(struct cmd *c, enum channels_kind kind)
+list_channels(struct cmd *c, enum channels_kind kind)
 {
     struct listing l = {.c = c, .pattern = c->argc > 2 ? &c->argv[2] : NULL};
     if (c->argc > 3) {
@@ -326,13 +326,13 @@ list(struct cmd *c, enum channels_kind kind)
 void
 cmd_pubsub_channels(struct cmd *c)
 {
-    list(c, CHANNELS_PLAIN);
+    list_channels(c, CHANNELS_PLAIN);
 }
 
 void
 cmd_pubsub_shardchannels(struct cmd *c)
 {
-    list(c, CHANNELS_SHARD);
+    list_channels(c, CHANNELS_SHARD);
 }
 
 /* Under the lock, so that all numbers are those of one moment. */

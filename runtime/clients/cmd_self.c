@@ -1,7 +1,7 @@
-/* cmd_self.c - what a client says of itself: with which library it speaks (CLIENT SETINFO), that
- * what it reads does not count as used (CLIENT NO-TOUCH), that it can go to another server (CLIENT
- * CAPA), that an error undoes its transactions and scripts (CLIENT ROLLBACK-ON-ERROR), and how many
- * servers must have what it is told (CLIENT WRITE-QUORUM, replica/quorum.h).
+/* cmd_self.c - the options that a client sets for its own connection: its library (CLIENT SETINFO),
+ * that its reads do not count as use (CLIENT NO-TOUCH), that it follows redirects (CLIENT CAPA),
+ * that an error undoes its transactions and scripts (CLIENT ROLLBACK-ON-ERROR), and how many
+ * servers must have a change before it gets a reply (CLIENT WRITE-QUORUM, replica/quorum.h).
  *
  * Process: workers. Locks: none. Crash: private memory.
  */
@@ -19,9 +19,9 @@
 
 #define SERVERS_MAX 65 /* as for write-quorum */
 
-struct self {
+struct client_options {
     char library[CLIENTS_LIB_NAME_MAX], version[CLIENTS_LIB_VER_MAX];
-    bool redirected; /* a replica is to send it to its master */
+    bool redirected; /* a replica must redirect it to its primary */
 };
 
 _Static_assert(
@@ -31,7 +31,7 @@ _Static_assert(
 
 /* Libraries that build on each other join their names, so a long one is cut, and not refused. */
 static void
-set_info(struct self *self, bool is_library, const struct resp_arg *value)
+set_info(struct client_options *self, bool is_library, const struct resp_arg *value)
 {
     char *to = is_library ? self->library : self->version;
     size_t room = is_library ? sizeof self->library : sizeof self->version;
@@ -42,7 +42,7 @@ set_info(struct self *self, bool is_library, const struct resp_arg *value)
 
 /* Each SUBSCRIBE comes here, so it avoids snprintf. */
 static size_t
-tell_self(const struct self *self, char *to, size_t room)
+format_options(const struct client_options *self, char *to, size_t room)
 {
     const char *const texts[] = {
         " lib-name=", self->library, " lib-ver=", self->version, self->redirected ? " capa=r" : ""};
@@ -55,11 +55,11 @@ tell_self(const struct self *self, char *to, size_t room)
 }
 
 static size_t
-tell(const struct session *s, char *to, size_t room)
+describe_session(const struct session *s, char *to, size_t room)
 {
-    static const struct self nothing;
-    const struct self *self = part_session_look(s, PART_self);
-    return tell_self(self ? self : &nothing, to, room);
+    static const struct client_options nothing;
+    const struct client_options *self = part_session_look(s, PART_self);
+    return format_options(self ? self : &nothing, to, room);
 }
 
 static void
@@ -79,7 +79,7 @@ cmd_self_await_replicas(struct cmd *c)
 }
 
 static void
-save_one(struct resp_out *out, const char *what, const char *value)
+save_setinfo(struct resp_out *out, const char *what, const char *value)
 {
     if (!value[0])
         return;
@@ -93,10 +93,10 @@ save_one(struct resp_out *out, const char *what, const char *value)
 void
 cmd_self_save(const struct session *s, struct resp_out *out)
 {
-    const struct self *self = part_session_look(s, PART_self);
+    const struct client_options *self = part_session_look(s, PART_self);
     if (self) {
-        save_one(out, "LIB-NAME", self->library);
-        save_one(out, "LIB-VER", self->version);
+        save_setinfo(out, "LIB-NAME", self->library);
+        save_setinfo(out, "LIB-VER", self->version);
     }
     if (self && self->redirected) {
         resp_out_array(out, 3);
@@ -116,7 +116,7 @@ cmd_self_save(const struct session *s, struct resp_out *out)
 }
 
 static bool
-says(const struct resp_request *r, int i, const char *word)
+arg_equals(const struct resp_request *r, int i, const char *word)
 {
     return i < r->argc && r->argv[i].len == strlen(word) &&
         memcmp(r->argv[i].data, word, r->argv[i].len) == 0;
@@ -126,7 +126,7 @@ bool
 cmd_self_tell_saved(const char *requests, size_t n, char *to, size_t room)
 {
     const struct resp_limits limits = {.bulk_max = INT64_MAX};
-    struct self self = {0};
+    struct client_options self = {0};
     struct resp_parser parser;
     struct resp_request r = {0};
     struct buf b;
@@ -135,17 +135,17 @@ cmd_self_tell_saved(const char *requests, size_t n, char *to, size_t room)
     buf_append(&b, requests, n);
     resp_parser_init(&parser);
     while (only && resp_parse(&parser, &b, &limits, &r) == RESP_PARSE_REQUEST &&
-        !says(&r, 0, "MULTI")) {
-        only = says(&r, 0, "CLIENT") || says(&r, 0, WATCH_SAVED);
-        self.redirected |= says(&r, 1, "CAPA");
-        if (says(&r, 1, "SETINFO") && r.argc == 4)
-            set_info(&self, says(&r, 2, "LIB-NAME"), &r.argv[3]);
+        !arg_equals(&r, 0, "MULTI")) {
+        only = arg_equals(&r, 0, "CLIENT") || arg_equals(&r, 0, WATCH_SAVED);
+        self.redirected |= arg_equals(&r, 1, "CAPA");
+        if (arg_equals(&r, 1, "SETINFO") && r.argc == 4)
+            set_info(&self, arg_equals(&r, 2, "LIB-NAME"), &r.argv[3]);
         resp_parser_release(&parser, &b);
     }
     only = only && !buf_failed(&b);
     resp_parser_destroy(&parser);
     buf_destroy(&b);
-    tell_self(&self, to, room);
+    format_options(&self, to, room);
     return only;
 }
 
@@ -163,7 +163,7 @@ cmd_self_initial_flags(const struct engine *e)
 }
 
 static void
-reset(struct engine *e, struct session *s)
+reset_session(struct engine *e, struct session *s)
 {
     s->flags &= ~(SESSION_NO_TOUCH | SESSION_ROLLS_BACK);
     s->flags |= cmd_self_initial_flags(e);
@@ -171,23 +171,23 @@ reset(struct engine *e, struct session *s)
 }
 
 const struct part part_self = {.name = "self",
-    .session = sizeof(struct self),
-    .session_tell = tell,
+    .session = sizeof(struct client_options),
+    .session_tell = describe_session,
     .session_end = end_session,
-    .session_reset = reset};
+    .session_reset = reset_session};
 
 bool
 cmd_self_is_redirected(const struct session *s)
 {
-    const struct self *self = part_session_look(s, PART_self);
+    const struct client_options *self = part_session_look(s, PART_self);
     return self && self->redirected;
 }
 
-/* Words that are not known are passed over: newer clients may say more. RESET leaves it, as in Valkey. */
+/* It ignores unknown words, which newer clients may send. RESET keeps the setting, as in Valkey. */
 void
 cmd_client_capa(struct cmd *c)
 {
-    struct self *self = part_session(c->session, PART_self);
+    struct client_options *self = part_session(c->session, PART_self);
     if (!self) {
         cmd_error(c, "ERR out of process memory");
         return;
@@ -202,7 +202,7 @@ cmd_client_capa(struct cmd *c)
     resp_out_ok(c->out);
 }
 
-/* The lines of CLIENT LIST hold it as it is. */
+/* CLIENT LIST prints the text unescaped. */
 static bool
 is_plain(const char *text, size_t n)
 {
@@ -217,7 +217,7 @@ cmd_client_setinfo(struct cmd *c)
 {
     bool library = cmd_arg_is(c, 2, "lib-name");
     size_t n = cmd_arg_len(c, 3);
-    struct self *self = part_session(c->session, PART_self);
+    struct client_options *self = part_session(c->session, PART_self);
     if (!library && !cmd_arg_is(c, 2, "lib-ver")) {
         cmd_error(c, "ERR Unrecognized option '%.*s'", (int)cmd_arg_len(c, 2), cmd_arg(c, 2));
     } else if (!is_plain(cmd_arg(c, 3), n)) {

@@ -19,14 +19,14 @@ uint32_t cmd_self_initial_flags(const struct engine *e);
  * deletes its copies when it gets the replies. */
 void cmd_self_await_replicas(struct cmd *c);
 
-/* Is a replica to send the client to its master (CLIENT CAPA redirect)? */
+/* Must a replica redirect the client to its primary (CLIENT CAPA redirect)? */
 bool cmd_self_is_redirected(const struct session *s);
 
-/* Writes requests that make anew, in a new session, what this one has said with these commands but for
- * its flags. */
+/* Writes requests that restore in a new session what this one has set with these commands, apart
+ * from its flags. */
 void cmd_self_save(const struct session *s, struct resp_out *out);
-/* What a client's line in CLIENT LIST has of them, by the saved requests of its session (saved.h). False:
- * before MULTI there are others than CLIENT's, or there is no private memory. */
+/* Writes these commands' fields of a CLIENT LIST line, from a session's saved requests (saved.h).
+ * False: there are requests other than CLIENT's before MULTI, or no private memory. */
 bool cmd_self_tell_saved(const char *requests, size_t n, char *to, size_t room);
 
 #endif

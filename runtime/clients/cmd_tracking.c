@@ -1,5 +1,5 @@
-/* cmd_tracking.c - CLIENT TRACKING, CACHING, GETREDIR, TRACKINGINFO: what a client says and asks about
- * its own cache (see tracking.h).
+/* cmd_tracking.c - CLIENT TRACKING, CACHING, GETREDIR, TRACKINGINFO: the commands of client-side
+ * caching (see tracking.h).
  *
  * Process: workers. Locks: none.
  */
@@ -18,7 +18,7 @@
 #define PREFIXES(c) (&(c)->engine->tracking->prefixes)
 #define FEW 8 /* prefixes, which are compared one by one */
 
-/* What stands behind ON or OFF. */
+/* The options after ON or OFF. */
 struct options {
     uint32_t flags;
     int64_t redirect;
@@ -68,9 +68,10 @@ read_options(struct cmd *c, struct options *o)
     return true;
 }
 
-/* What speaks against them, and against what the client does already; NULL: nothing. */
+/* Returns the error if the options conflict with each other or with the client's current mode; else
+ * NULL. */
 static const char *
-conflict(const struct session *s, const struct options *o)
+find_conflict(const struct session *s, const struct options *o)
 {
     const uint32_t modes = SESSION_OPTIN | SESSION_OPTOUT;
     bool tracks = s->flags & SESSION_TRACKING;
@@ -91,7 +92,7 @@ conflict(const struct session *s, const struct options *o)
 
 /* ---- prefixes -------------------------------------------------------------------------------- */
 
-/* The next PREFIX behind argument i, or argc. */
+/* The next PREFIX after argument i, or argc. */
 static int
 next_prefix(const struct cmd *c, int i)
 {
@@ -110,7 +111,7 @@ do_overlap(const struct resp_arg *a, const struct resp_arg *b)
 }
 
 static int
-shown(const struct resp_arg *a)
+printed_length(const struct resp_arg *a)
 {
     return (int)strnlen(a->data, a->len);
 }
@@ -121,7 +122,7 @@ struct prefixes {
 };
 
 static void
-gather(void *arg, const struct resp_arg *text)
+gather_prefix(void *arg, const struct resp_arg *text)
 {
     struct prefixes *p = arg;
     p->text[p->n++] = *text;
@@ -135,27 +136,29 @@ by_bytes(const void *a, const void *b)
     return order ? order : (x->len > y->len) - (x->len < y->len);
 }
 
-/* The `given` prefixes of the command, and the client's own as well if asked for, in order. text NULL: no private memory. */
+/* The `given` prefixes of the command, and the client's own as well if asked for, in order. text
+ * NULL: no private memory. */
 static struct prefixes
-in_order(const struct cmd *c, int given, bool own)
+sorted_prefixes(const struct cmd *c, int given, bool own)
 {
     size_t room = (size_t)given + (own ? c->session->prefixes : 0);
     struct prefixes p = {.text = malloc(room * sizeof *p.text)};
     if (!p.text)
         return p;
     if (own)
-        tracking_prefix_each(PREFIXES(c), c->session, gather, &p);
+        tracking_prefix_each(PREFIXES(c), c->session, gather_prefix, &p);
     for (int i = next_prefix(c, 2); i < c->argc; i = next_prefix(c, i))
-        gather(&p, &c->argv[i]);
+        gather_prefix(&p, &c->argv[i]);
     qsort(p.text, p.n, sizeof *p.text, by_bytes);
     return p;
 }
 
-/* In order, one that overlaps others has one of them behind it. False: maybe not. */
+/* In sorted order, a prefix that overlaps others is followed by one of them. False: they may
+ * overlap. */
 static bool
 many_are_apart(const struct cmd *c, int given)
 {
-    struct prefixes p = in_order(c, given, true);
+    struct prefixes p = sorted_prefixes(c, given, true);
     bool apart = p.text != NULL;
     for (size_t i = 1; i < p.n && apart; i++)
         apart = !do_overlap(&p.text[i - 1], &p.text[i]);
@@ -176,7 +179,7 @@ are_apart(struct cmd *c, int given)
             cmd_error(c,
                 "ERR Prefix '%.*s' overlaps with an existing prefix '%.*s'. Prefixes for a single "
                 "client must not overlap.",
-                shown(a), a->data, shown(old), old->data);
+                printed_length(a), a->data, printed_length(old), old->data);
             return false;
         }
         for (int j = next_prefix(c, i); j < c->argc; j = next_prefix(c, j)) {
@@ -186,7 +189,7 @@ are_apart(struct cmd *c, int given)
             cmd_error(c,
                 "ERR Prefix '%.*s' overlaps with another provided prefix '%.*s'. Prefixes for a "
                 "single client must not overlap.",
-                shown(a), a->data, shown(b), b->data);
+                printed_length(a), a->data, printed_length(b), b->data);
             return false;
         }
     }
@@ -199,7 +202,7 @@ add_prefixes(struct cmd *c, int n)
 {
     if (n == 0)
         return tracking_prefix_add(PREFIXES(c), c->session, "", 0);
-    struct prefixes p = in_order(c, n, false);
+    struct prefixes p = sorted_prefixes(c, n, false);
     bool ok = p.text != NULL;
     for (size_t i = 0; i < p.n && ok; i++)
         ok = tracking_prefix_add(PREFIXES(c), c->session, p.text[i].data, p.text[i].len);
@@ -207,15 +210,15 @@ add_prefixes(struct cmd *c, int n)
     return ok;
 }
 
-/* ---- CLIENT TRACKING ----------------------------------------------------------------------------- */
+/* ---- CLIENT TRACKING ------------------------------------------------------------------------- */
 
-/* The client may rely on it once all processes look at who tracks. */
+/* The client may rely on tracking once all processes have seen that it tracks. */
 static void
 await_others(struct cmd *c)
 {
     if (!cmd_await_others(c))
         return;
-    /* others have with their next batch, this one is in the middle of its own */
+    /* Other workers see it at their next batch; this one is in the middle of a batch. */
     events_look(c->engine);
     resp_out_ok(c->out);
 }
@@ -224,7 +227,7 @@ static void
 turn_on(struct cmd *c, const struct options *o)
 {
     struct session *s = c->session;
-    const char *wrong = conflict(s, o);
+    const char *wrong = find_conflict(s, o);
     if (wrong) {
         cmd_error(c, "%s", wrong);
         return;
@@ -242,7 +245,7 @@ turn_on(struct cmd *c, const struct options *o)
     s->redirect = 0;
     if (o->redirect && !tracking_redirect_to(c->engine, s, (uint64_t)o->redirect))
         s->redirect = (uint64_t)
-                          o->redirect; /* it has just gone: the first invalidation will tell */
+                          o->redirect; /* it has just left; the first invalidation reports that */
     clients_update(c->engine, s);
     await_others(c);
 }
@@ -266,7 +269,7 @@ cmd_client_tracking(struct cmd *c)
     }
 }
 
-/* ---- the rest -------------------------------------------------------------------------------------- */
+/* ---- the rest -------------------------------------------------------------------------------- */
 
 void
 cmd_client_caching(struct cmd *c)

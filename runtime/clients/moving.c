@@ -1,7 +1,7 @@
-/* moving.c - see moving.h.
+/* moving.c - finds clients in the connection table (see moving.h).
  *
- * A session in the table is written by the worker that has the client in its list. So a copy counts if
- * the session is the same afterwards; if not, the client is looked for in that list.
+ * The worker that lists a client writes its session in the table. So a copy is valid only if the
+ * session is unchanged afterwards; otherwise the reader looks for the client in that worker's list.
  */
 #include "runtime/clients/moving.h"
 
@@ -19,8 +19,8 @@
 #include "runtime/server/control.h"
 #include "runtime/server/stats.h"
 
-#define TRIES 8          /* for one client: it moves on between two looks only by chance */
-#define WORDS_READ 4096u /* the names and what a client has said of itself come first */
+#define TRIES 8          /* for one client, which seldom moves between two reads */
+#define WORDS_READ 4096u /* the names and the client's options come first */
 #define OTHER_MARKS ((1u << CONN_COMMAND_SHIFT) - 1)
 
 /* ---- the last command ------------------------------------------------------------------------ */
@@ -61,7 +61,7 @@ moving_take_command(struct conn_session_sh *s)
 
 /* ---- views ----------------------------------------------------------------------------------- */
 
-/* Whose is the descriptor? 0: no client's, or one's that is closed. */
+/* The id of the descriptor's client; 0: there is none, or it is being closed. */
 static uint64_t
 id_at(int fd)
 {
@@ -74,10 +74,10 @@ id_at(int fd)
     return s->ends || atomic_load(&c->killed) == (uint32_t)id ? 0 : id;
 }
 
-/* words: as worker/progress.c writes them, with a NUL behind. False: they are not those of a client that
- * can move. */
+/* words: the session's text as worker/progress.c writes it, with a NUL after it. False: it is not
+ * that of a client that can move. */
 static bool
-tell_words(struct client_sh *to, const char *words, size_t n)
+parse_session_text(struct client_sh *to, const char *words, size_t n)
 {
     const char *end = words + n, *name = words + strlen(words) + 1;
     if (name >= end || name + strlen(name) >= end)
@@ -88,9 +88,9 @@ tell_words(struct client_sh *to, const char *words, size_t n)
     return cmd_self_tell_saved(requests, (size_t)(end - requests), to->more, sizeof to->more);
 }
 
-/* False: they lie in a worker's own memory. */
+/* False: the text lies in a worker's own buffers. */
 static bool
-read_words(int fd, const struct conn_session_sh *s, char *words, size_t n)
+read_session_text(int fd, const struct conn_session_sh *s, char *words, size_t n)
 {
     if (s->piece == 0 && n <= sizeof s->text) {
         memcpy(words, s->text, n);
@@ -102,7 +102,7 @@ read_words(int fd, const struct conn_session_sh *s, char *words, size_t n)
 }
 
 /* The client as its session in the table shows it. The replicator has neither the client's socket
- * nor the table's file, so it reads no addresses and no words. */
+ * nor the table's file, so it reads no addresses and no text. */
 static bool
 view_session(int fd, uint64_t id, struct client_view *v)
 {
@@ -112,7 +112,7 @@ view_session(int fd, uint64_t id, struct client_view *v)
     const struct conn_session_sh *shared = conn_table_session(fd, which), s = *shared;
     char words[WORDS_READ + 1] = "";
     size_t n = s.bytes < WORDS_READ ? s.bytes : WORDS_READ;
-    if (s.id != id || (whole && ((s.marks & CONN_WAITS) || !read_words(fd, &s, words, n))))
+    if (s.id != id || (whole && ((s.marks & CONN_WAITS) || !read_session_text(fd, &s, words, n))))
         return false;
     *v = (struct client_view){.worker = conn_owner_slot(atomic_load(&c->owner)),
         .copy = {.id = id,
@@ -128,14 +128,14 @@ view_session(int fd, uint64_t id, struct client_view *v)
     snprintf(v->copy.command, sizeof v->copy.command, "%s", command ? command : "NULL");
     if (whole) /* a client that has reset has no address */
         address_ends(fd, v->copy.local, v->copy.peer);
-    /* the copies before the second look; pairs with the release in progress.c's turn_over */
+    /* The copies precede the second read; pairs with the release in progress.c's switch_session. */
     atomic_thread_fence(memory_order_acquire);
     return atomic_load(&c->session) == which && memcmp(shared, &s, sizeof s) == 0 &&
-        (!whole || tell_words(&v->copy, words, n));
+        (!whole || parse_session_text(&v->copy, words, n));
 }
 
 static bool
-view(struct engine *e, int fd, uint64_t id, struct client_view *v)
+find_view(struct engine *e, int fd, uint64_t id, struct client_view *v)
 {
     for (int i = 0; i < TRIES && id_at(fd) == id; i++) {
         unsigned slot = conn_owner_slot(atomic_load(&conn_table_of(fd)->owner));
@@ -153,7 +153,7 @@ by_id(const void *id, const void *view)
 }
 
 static int
-in_order(const void *a, const void *b)
+by_view_id(const void *a, const void *b)
 {
     uint64_t id = ((const struct client_view *)a)->copy.id;
     return by_id(&id, b);
@@ -170,7 +170,7 @@ moving_and_all(struct engine *e, size_t *n)
     for (int fd = 0; fd <= conn_table_highest(); fd++) {
         uint64_t id = id_at(fd);
         if (id == 0 || id > newest || bsearch(&id, all, listed, sizeof *all, by_id) ||
-            !view(e, fd, id, &v))
+            !find_view(e, fd, id, &v))
             continue;
         struct client_view *more = realloc(all, (*n + 1) * sizeof *all);
         if (!more)
@@ -179,7 +179,7 @@ moving_and_all(struct engine *e, size_t *n)
         all[(*n)++] = v;
     }
     if (*n > listed)
-        qsort(all, *n, sizeof *all, in_order);
+        qsort(all, *n, sizeof *all, by_view_id);
     return all;
 }
 

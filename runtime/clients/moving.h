@@ -1,9 +1,10 @@
-/* moving.h - all clients, also those that are on their way from one worker to another (worker/moves.h).
+/* moving.h - lists all clients, including those on their way from one worker to another
+ * (worker/moves.h).
  *
  * A walk over the workers' lists (clients.h) can miss such a client: it is in no list, or it moves
- * to a list that the walk has already read. The table of connections (connections/conn_table.h) always
- * has it. So moving_and_all reads the lists first, and then adds the clients that only the table
- * has. It also finds most clients of a worker that has just died.
+ * to a list that the walk has already read. The table of connections (connections/conn_table.h)
+ * always has it. So moving_and_all reads the lists first, and then adds the clients that only the
+ * table has. It also finds most clients of a worker that has just died.
  *
  * Process: workers; the replicator, whose views of these clients have no addresses or names. Others
  * have no table, and get the lists alone. Locks: none. Crash: a successor takes the last command of

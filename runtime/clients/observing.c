@@ -10,8 +10,8 @@
 const struct part part_observing = {.name = "observing", .regular = observing_cron};
 
 #define FIRST_ROOM 2u
-#define SPREAD                                                                                     \
-    0x9e3779b97f4a7c15ull /* odd: a multiple of it has the bits of both factors in its middle */
+/* Odd: a multiple of it has the bits of both factors in its middle. */
+#define SPREAD 0x9e3779b97f4a7c15ull
 
 static unsigned
 shard_of(const struct engine *e, const struct observed_key *k)
@@ -35,7 +35,7 @@ observing_make_room(struct engine *e, struct observing **o, enum shm_observer_ki
             .slot = (uint16_t)e->slot,
             .kind = kind};
     more->room = room;
-    free(more->place); /* it is made anew when it is needed */
+    free(more->place); /* it is rebuilt when needed */
     more->place = NULL;
     *o = more;
     return true;
@@ -49,7 +49,7 @@ observing_free(struct observing *o)
     free(o);
 }
 
-/* Where the key's number stands, or is to stand. */
+/* The hash slot that has the key's number, or will get it. */
 static uint32_t *
 place_of(const struct observing *o, const struct observed_key *k)
 {
@@ -135,7 +135,7 @@ observing_remove(struct engine *e, const struct observing *o)
     return true;
 }
 
-/* In a transaction of its own. False: not now. */
+/* Uses a transaction of its own. False: try again later. */
 static bool
 remove_now(struct engine *e, const struct observing *o)
 {

@@ -1,11 +1,12 @@
-/* observing.h - what one client observes: keys by database and position, and its observers there
- * (shm_observe.h), which all bear one id.
+/* observing.h - keeps the list of keys that one client watches or blocks on. Each key, given by
+ * database and position, has an observer in its shard (shm_observe.h), and all these observers have
+ * one id.
  *
- * Observers that are needed no longer are removed in the transaction that ends the need, or in one of
- * their own; if the shards are not to be had then, by the worker's regular look.
+ * The transaction that ends the watch or wait removes the observers, or a separate one does. If the
+ * shards are busy then, the worker's regular work removes them.
  *
- * Process: workers. Locks: as told. Crash: the list is private and ends with its worker; what it left in
- * the shards is swept.
+ * Process: workers. Locks: as each function says. Crash: the list is private and ends with its
+ * worker; its observers are swept.
  */
 #ifndef KVSTASH_CLIENTS_OBSERVING_H
 #define KVSTASH_CLIENTS_OBSERVING_H
@@ -40,9 +41,11 @@ observing_bytes(const struct observing *o)
     return o ? sizeof *o + o->room * (sizeof o->key[0] + (o->place ? 2 * sizeof *o->place : 0)) : 0;
 }
 
-/* Room for one key more in *o, which is made if it is NULL. False: no private memory. */
+/* Makes room for one more key in *o, and creates the list if *o is NULL. False: no private
+ * memory. */
 bool observing_make_room(struct engine *e, struct observing **o, enum shm_observer_kind kind);
-/* Adds a key for which there is room, unless it is in the list. All keys of the list are added so. False: no private memory. */
+/* Adds a key for which there is room, unless it is in the list. All keys of the list are added so.
+ * False: no private memory. */
 bool observing_note(struct observing *o, const struct observed_key *k);
 /* The index in `key` of the key that observing_note has just taken. */
 unsigned observing_index(const struct observing *o, const struct observed_key *k);
@@ -57,11 +60,12 @@ bool observing_add(struct engine *e, const struct observing *o, const struct obs
 /* Adds the shards of all keys to a set. */
 void observing_add_shards(
     const struct engine *e, const struct observing *o, uint64_t set[EXEC_SHARD_WORDS]);
-/* Removes all observers that are left, in a transaction that holds these shards. False: tx->want. */
+/* Removes all observers that are left, in a transaction that holds these shards. False:
+ * tx->want. */
 bool observing_remove(struct engine *e, const struct observing *o);
-/* Nothing of it is needed any more: it is freed, its observers go now, or later if a transaction is under way. */
+/* Frees the list and removes its observers: now, or later if a transaction is running. */
 void observing_end(struct engine *e, struct observing *o);
-/* The regular look: those that could not be removed yet. */
+/* Regular work: removes the observers that could not be removed earlier. */
 void observing_cron(struct engine *e);
 
 #endif

@@ -1,7 +1,6 @@
-/* published.c - messages for those who listen (see published.h).
+/* published.c - formats a message, and pushes it to subscribers (see published.h).
  *
- * The bytes on the wire are made once for all that listen to the channel, and once for each
- * pattern.
+ * It formats the bytes once for all subscribers of the channel, and once for each pattern.
  */
 #include "runtime/clients/published.h"
 
@@ -21,12 +20,12 @@ struct delivery {
 
 /* Only the first byte depends on the client's protocol. */
 static void
-give(void *arg, struct session *s)
+push_to_subscriber(void *arg, struct session *s)
 {
     struct delivery *d = arg;
     struct buf *b = &d->wire;
     if (buf_failed(b)) {
-        s->flags |= SESSION_CLOSE_NOW; /* it would miss something and not know */
+        s->flags |= SESSION_CLOSE_NOW; /* it would miss the message unawares */
         d->e->hooks.push(d->e->hooks.arg, s, "", 0);
         return;
     }
@@ -35,7 +34,7 @@ give(void *arg, struct session *s)
 }
 
 static void
-give_to_channel(struct delivery *d, enum channels_kind kind)
+deliver_to_channel(struct delivery *d, enum channels_kind kind)
 {
     struct resp_out out = {.buf = &d->wire, .version = 2};
     if (!subscriptions_any(d->e, kind, d->channel, d->clen))
@@ -44,11 +43,11 @@ give_to_channel(struct delivery *d, enum channels_kind kind)
     resp_out_bulk_str(&out, kind == CHANNELS_SHARD ? "smessage" : "message");
     resp_out_bulk(&out, d->channel, d->clen);
     resp_out_bulk(&out, d->text, d->len);
-    subscriptions_each(d->e, kind, d->channel, d->clen, give, d);
+    subscriptions_each(d->e, kind, d->channel, d->clen, push_to_subscriber, d);
 }
 
 static void
-give_to_pattern(void *arg, const char *pattern, size_t len)
+deliver_to_pattern(void *arg, const char *pattern, size_t len)
 {
     struct delivery *d = arg;
     struct resp_out out = {.buf = &d->wire, .version = 2};
@@ -58,7 +57,7 @@ give_to_pattern(void *arg, const char *pattern, size_t len)
     resp_out_bulk(&out, pattern, len);
     resp_out_bulk(&out, d->channel, d->clen);
     resp_out_bulk(&out, d->text, d->len);
-    subscriptions_each(d->e, CHANNELS_PATTERNS, pattern, len, give, d);
+    subscriptions_each(d->e, CHANNELS_PATTERNS, pattern, len, push_to_subscriber, d);
 }
 
 void
@@ -71,8 +70,8 @@ published_deliver(struct engine *e, const char *bytes, size_t len)
         .clen = head.channel_len,
         .text = bytes + sizeof head + head.channel_len,
         .len = len - sizeof head - head.channel_len};
-    give_to_channel(&d, head.kind);
+    deliver_to_channel(&d, head.kind);
     if (head.kind == CHANNELS_PLAIN)
-        subscriptions_matching(e, d.channel, d.clen, give_to_pattern, &d);
+        subscriptions_matching(e, d.channel, d.clen, deliver_to_pattern, &d);
     buf_destroy(&d.wire);
 }

@@ -1,4 +1,4 @@
-/* published.h - gives published messages to this worker's clients.
+/* published.h - delivers published messages to this worker's subscribers.
  *
  * A publisher sends one message to each worker that has listeners (pubsub/publish.h).
  *
@@ -9,7 +9,7 @@
 
 #include "runtime/server/engine.h"
 
-/* MAIL_PUBLISHED. */
+/* Handles MAIL_PUBLISHED. */
 void published_deliver(struct engine *e, const char *bytes, size_t len);
 
 #endif

@@ -1,6 +1,6 @@
-/* rows_transactions.c - MULTI, EXEC and WATCH.
+/* rows_transactions.c - the table rows of MULTI, EXEC and WATCH.
  *
- * Facts are those that Redis 7.0.15 tells with COMMAND INFO and COMMAND DOCS; the sentences are our
+ * Facts are those that Redis 7.0.15 reports in COMMAND INFO and COMMAND DOCS; the sentences are our
  * own. A row whose .run is NULL waits for its function and does not exist for clients. How rows are
  * written: call/command_row.h.
  */

@@ -1,4 +1,4 @@
-/* saved.c - see saved.h. */
+/* saved.c - writes and applies a session's saved requests (see saved.h). */
 #include "runtime/clients/saved.h"
 
 #include <stdio.h>
@@ -37,7 +37,7 @@ saved_write(const struct engine *e, const struct session *s, bool has_room, stru
 }
 
 static bool
-is(const struct resp_arg *word, const char *name)
+word_equals(const struct resp_arg *word, const char *name)
 {
     return word->len == strlen(name) && strncasecmp(word->data, name, word->len) == 0;
 }
@@ -54,14 +54,14 @@ saved_take(struct engine *e, struct session *s, const struct resp_request *reque
         {"PUNSUBSCRIBE", CHANNELS_PATTERNS, false}, {"SUNSUBSCRIBE", CHANNELS_SHARD, false}};
     const struct resp_arg *name = &request->argv[0];
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (is(name, names[i].name))
+        if (word_equals(name, names[i].name))
             return subscriptions_resume(
                        e, s, names[i].kind, names[i].listens, request->argc, request->argv)
                 ? SAVED_TAKEN
                 : SAVED_REFUSED;
-    if (is(name, TRACKING_SAVED))
+    if (word_equals(name, TRACKING_SAVED))
         return tracking_resume(e, s, request->argc, request->argv) ? SAVED_TAKEN : SAVED_REFUSED;
-    if (is(name, WATCH_SAVED))
+    if (word_equals(name, WATCH_SAVED))
         return watch_resume(e, s, request->argc, request->argv) ? SAVED_TAKEN : SAVED_REFUSED;
     return SAVED_OTHER;
 }

@@ -1,15 +1,15 @@
-/* saved.h - what a client's session has of this folder, as requests that make it anew: for the worker
- * that goes on with the client when this one dies (worker/progress.h, worker/takeover.h).
+/* saved.h - saves a session's state as requests, and restores it from them in the worker that
+ * continues the client (worker/progress.h, worker/takeover.h).
  *
- *     CLIENT SETINFO ..., CLIENT WRITE-QUORUM ...      as the client has said them
+ *     CLIENT SETINFO ..., CLIENT WRITE-QUORUM ...      as the client sent them
  *     CLIENT TRACE ...                                 likewise
- *     TRACKING flags redirect slot address prefix ...  what CLIENT TRACKING has made of it
+ *     TRACKING flags redirect slot address prefix ...  the result of CLIENT TRACKING
  *     WATCHED slot generation id db position ...       the keys that it watches (watch.h)
  *     SUBSCRIBE channel ...                            and its kin
  *
- * TRACKING and WATCHED are no commands. The others have their usual names, even if renamed.
+ * TRACKING and WATCHED are not commands. The others have their usual names, even if renamed.
  *
- * Process: worker. Locks: none. Crash: what is made anew is private memory.
+ * Process: worker. Locks: none. Crash: the restored state is private memory.
  */
 #ifndef KVSTASH_CLIENTS_SAVED_H
 #define KVSTASH_CLIENTS_SAVED_H
@@ -19,16 +19,17 @@
 #include "runtime/call/session.h"
 #include "runtime/server/engine.h"
 
-/* Writes them. Without `has_room` it leaves out the watched keys, unless the session has moved. */
+/* Writes the requests. Without `has_room` it leaves out the watched keys, unless the session has
+ * moved. */
 void saved_write(
     const struct engine *e, const struct session *s, bool has_room, struct resp_out *out);
 
 enum saved_result {
-    SAVED_OTHER,   /* it is to be run as a command, */
-    SAVED_TAKEN,   /* was taken over, */
-    SAVED_REFUSED, /* or could not be: there is no private memory */
+    SAVED_OTHER,   /* the caller must run it as a command */
+    SAVED_TAKEN,   /* it is restored */
+    SAVED_REFUSED, /* it cannot be restored: no private memory */
 };
-/* Such a request of a session that is taken over. */
+/* Applies one such request to a session that is taken over. */
 enum saved_result saved_take(
     struct engine *e, struct session *s, const struct resp_request *request);
 

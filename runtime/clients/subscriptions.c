@@ -1,12 +1,12 @@
-/* subscriptions.c - channels with their listeners, sessions with their channels (see
+/* subscriptions.c - links channels and sessions, and updates the counts in the region (see
  * subscriptions.h).
  *
- * Both ways lead over struct subscription, which is found by channel and session in a table, as a
- * channel is by its name: neither a client with a hundred thousand channels nor a channel with as
- * many clients is ever searched.
+ * A struct subscription links both ways. One hash table finds it by channel and session, and
+ * another finds a channel by name. So nothing searches a client's hundred thousand channels, or a
+ * channel's clients.
  *
- * A command goes: change `wanted` of its channels; settle (tell the region); hear; link or unlink.
- * When the region cannot be told, `wanted` goes back, and the command comes again.
+ * A command changes `wanted` of its channels, commits the counts to the region, delivers earlier
+ * mail, and then links or unlinks. If the commit fails, it restores `wanted`, and runs again later.
  */
 #include "runtime/clients/subscriptions.h"
 
@@ -27,9 +27,9 @@
 struct topic {
     struct hashed_node node;
     enum channels_kind kind;
-    uint32_t wanted;            /* clients, with those on their way */
-    uint32_t told;              /* what the region was told of them */
-    struct topic *next_changed; /* those to be told about */
+    uint32_t wanted;            /* clients, including pending changes */
+    uint32_t told;              /* the count that the region has */
+    struct topic *next_changed; /* the list of topics to update in the region */
     bool changed;
     struct subscription *first, *last;
     struct topic *prev, *next; /* patterns, in the order in which they came */
@@ -52,7 +52,7 @@ struct subscriptions {
     struct topic *changed;
     struct topic *first_pattern, *last_pattern;
     struct channels_place mended;
-    bool resumes; /* clients are being taken over: nothing is told before all are there */
+    bool resumes; /* a takeover is under way: the region gets no updates */
 };
 
 static bool
@@ -83,7 +83,7 @@ subscriptions_bytes(const struct session *s)
     return n * sizeof(struct subscription);
 }
 
-/* ---- finding ----------------------------------------------------------------------------------- */
+/* ---- finding --------------------------------------------------------------------------------- */
 
 static struct topic *
 find_topic(const struct engine *e, enum channels_kind kind, const char *name, size_t len)
@@ -106,7 +106,7 @@ hash_of(const struct topic *t, const struct session *s)
 }
 
 static struct subscription *
-find(const struct engine *e, const struct topic *t, const struct session *s)
+find_subscription(const struct engine *e, const struct topic *t, const struct session *s)
 {
     const struct hashed *h = &e->subscriptions->subscriptions;
     for (struct hashed_node *n = hashed_find(h, hash_of(t, s)); n; n = hashed_again(n)) {
@@ -117,7 +117,7 @@ find(const struct engine *e, const struct topic *t, const struct session *s)
     return NULL;
 }
 
-/* ---- making and linking ------------------------------------------------------------------------- */
+/* ---- making and linking ---------------------------------------------------------------------- */
 
 static struct topic *
 make_topic(struct engine *e, enum channels_kind kind, const char *name, size_t len)
@@ -168,7 +168,7 @@ set_wanted(struct engine *e, struct topic *t, uint32_t wanted)
     e->subscriptions->changed = t;
 }
 
-/* Of a session that has subscriptions. */
+/* The session must have subscriptions. */
 static size_t *
 names_of(const struct session *s)
 {
@@ -177,7 +177,7 @@ names_of(const struct session *s)
 
 /* Not linked yet: it gets no messages. */
 static struct subscription *
-make(struct engine *e, struct topic *t, struct session *s)
+make_subscription(struct engine *e, struct topic *t, struct session *s)
 {
     struct subscription *it = part_session(s, PART_subscriptions) ? calloc(1, sizeof *it) : NULL;
     if (!it)
@@ -190,7 +190,7 @@ make(struct engine *e, struct topic *t, struct session *s)
     return NULL;
 }
 
-/* Counts a client that begins to listen, or listens to nothing more. */
+/* Counts a client that has got its first subscription, or lost its last. */
 static void
 count_listening(struct engine *e, const struct session *s, bool before)
 {
@@ -234,7 +234,7 @@ unlink_both(struct engine *e, struct subscription *it)
 
 /* Frees one that is not linked. */
 static void
-drop(struct engine *e, struct subscription *it)
+free_subscription(struct engine *e, struct subscription *it)
 {
     struct topic *t = it->topic;
     hashed_remove(&e->subscriptions->subscriptions, &it->node);
@@ -242,9 +242,9 @@ drop(struct engine *e, struct subscription *it)
     clean_topic(e, t);
 }
 
-/* ---- telling the region -------------------------------------------------------------------------- */
+/* ---- updating the region ---- */
 
-/* Those that were told of, or need not be. */
+/* Removes from the list the topics whose counts the region has. */
 static void
 clean_changed(struct engine *e, bool told)
 {
@@ -263,10 +263,10 @@ clean_changed(struct engine *e, bool told)
     }
 }
 
-/* Tells the region all that changed, at one moment: *end is the position in the mailbox up to which
- * messages were sent before it. False: tx->want. */
+/* Commits all changed counts at once. *end: the position in the mailbox up to which messages were
+ * sent before that. False: tx->want. */
 static bool
-settle(struct engine *e, uint64_t *end)
+commit_counts(struct engine *e, uint64_t *end)
 {
     struct shm_tx *tx = &e->tx;
     tx->urgent = true;
@@ -293,49 +293,49 @@ settle(struct engine *e, uint64_t *end)
 }
 
 static void
-hear(struct engine *e, uint64_t end)
+deliver_mail_up_to(struct engine *e, uint64_t end)
 {
     if (e->hooks.hear)
         e->hooks.hear(e->hooks.arg, end);
 }
 
-/* ---- joining ------------------------------------------------------------------------------------- */
+/* ---- joining --------------------------------------------------------------------------------- */
 
 static struct subscription *
-of_argument(const struct cmd *c, enum channels_kind kind, int i)
+subscription_of_argument(const struct cmd *c, enum channels_kind kind, int i)
 {
     struct topic *t = find_topic(c->engine, kind, cmd_arg(c, i), cmd_arg_len(c, i));
-    return t ? find(c->engine, t, c->session) : NULL;
+    return t ? find_subscription(c->engine, t, c->session) : NULL;
 }
 
-/* Takes back what is not linked of the arguments before `end`. */
+/* Drops the unlinked subscriptions of the arguments before `end`. */
 static void
 forget_new(struct cmd *c, enum channels_kind kind, int first, int end)
 {
     for (int i = first; i < end; i++) {
-        struct subscription *it = of_argument(c, kind, i);
+        struct subscription *it = subscription_of_argument(c, kind, i);
         if (!it || it->linked)
             continue;
         set_wanted(c->engine, it->topic, it->topic->wanted - 1);
-        drop(c->engine, it);
+        free_subscription(c->engine, it);
     }
     clean_changed(c->engine, false);
 }
 
-/* A subscription for argument i, unless there is one. False: no private memory. */
+/* Creates a subscription for argument i, unless there is one. False: no private memory. */
 static bool
-make_new(struct cmd *c, enum channels_kind kind, int i)
+prepare_subscription(struct cmd *c, enum channels_kind kind, int i)
 {
     struct engine *e = c->engine;
     const char *name = cmd_arg(c, i);
     size_t len = cmd_arg_len(c, i);
     struct topic *t = find_topic(e, kind, name, len);
-    if (t && find(e, t, c->session))
+    if (t && find_subscription(e, t, c->session))
         return true;
     if (!t && !(t = make_topic(e, kind, name, len)))
         return false;
     set_wanted(e, t, t->wanted); /* on the list of those that may be freed */
-    if (!make(e, t, c->session))
+    if (!make_subscription(e, t, c->session))
         return false;
     t->wanted++;
     return true;
@@ -349,19 +349,19 @@ subscriptions_join(struct cmd *c, enum channels_kind kind, int first, subscripti
     int i = first;
     if (!e->subscriptions)
         e->subscriptions = calloc(1, sizeof *e->subscriptions);
-    while (e->subscriptions && i < c->argc && make_new(c, kind, i))
+    while (e->subscriptions && i < c->argc && prepare_subscription(c, kind, i))
         i++;
     if (i < c->argc)
         c->tx->want = SHM_WANT_HEAP;
-    if (i < c->argc || !settle(e, &end)) {
+    if (i < c->argc || !commit_counts(e, &end)) {
         if (e->subscriptions)
             forget_new(c, kind, first, i);
         return false;
     }
-    hear(e, end);
+    deliver_mail_up_to(e, end);
     conn_mark.listened = c->argv;
     for (i = first; i < c->argc; i++) {
-        struct subscription *it = of_argument(c, kind, i);
+        struct subscription *it = subscription_of_argument(c, kind, i);
         if (!it->linked)
             link_both(e, it);
         done(c, kind, cmd_arg(c, i), cmd_arg_len(c, i));
@@ -369,7 +369,7 @@ subscriptions_join(struct cmd *c, enum channels_kind kind, int first, subscripti
     return true;
 }
 
-/* ---- leaving ------------------------------------------------------------------------------------- */
+/* ---- leaving --------------------------------------------------------------------------------- */
 
 static void
 set_leaving(struct engine *e, struct subscription *it, bool leaving)
@@ -385,7 +385,7 @@ set_all_leaving(struct cmd *c, enum channels_kind kind, int first, bool leaving)
 {
     struct subscription *it = c->session->listens[kind].first;
     for (int i = first; i < c->argc; i++)
-        set_leaving(c->engine, of_argument(c, kind, i), leaving);
+        set_leaving(c->engine, subscription_of_argument(c, kind, i), leaving);
     for (; first == c->argc && it; it = it->own_next)
         set_leaving(c->engine, it, leaving);
 }
@@ -396,7 +396,7 @@ finish_leaving(struct cmd *c, struct subscription *it, subscriptions_fn *done)
     const struct topic *t = it->topic;
     unlink_both(c->engine, it);
     done(c, t->kind, t->name, t->len);
-    drop(c->engine, it);
+    free_subscription(c->engine, it);
 }
 
 /* The names are in the arguments, or those of the session's subscriptions. */
@@ -404,7 +404,7 @@ static void
 finish_all_leaving(struct cmd *c, enum channels_kind kind, int first, subscriptions_fn *done)
 {
     for (int i = first; i < c->argc; i++) {
-        struct subscription *it = of_argument(c, kind, i);
+        struct subscription *it = subscription_of_argument(c, kind, i);
         if (it)
             finish_leaving(c, it, done);
         else
@@ -418,23 +418,23 @@ bool
 subscriptions_leave(struct cmd *c, enum channels_kind kind, int first, subscriptions_fn *done)
 {
     uint64_t end;
-    if (c->session->listens[kind].count == 0) { /* nothing to tell */
+    if (c->session->listens[kind].count == 0) { /* the region needs no update */
         for (int i = first; i < c->argc; i++)
             done(c, kind, cmd_arg(c, i), cmd_arg_len(c, i));
         return true;
     }
     set_all_leaving(c, kind, first, true);
-    if (!settle(c->engine, &end)) {
+    if (!commit_counts(c->engine, &end)) {
         set_all_leaving(c, kind, first, false);
         return false;
     }
-    hear(c->engine, end);
+    deliver_mail_up_to(c->engine, end);
     conn_mark.listened = c->argv;
     finish_all_leaving(c, kind, first, done);
     return true;
 }
 
-/* ---- names that nobody is to listen to any more ---------------------------------------------------- */
+/* ---- dropping names for all clients ---- */
 
 struct dropping {
     struct engine *engine;
@@ -444,7 +444,7 @@ struct dropping {
 };
 
 static void
-choose(void *arg, struct hashed_node *n)
+select_topic(void *arg, struct hashed_node *n)
 {
     struct dropping *d = arg;
     struct topic *t = HASHED_OWNER(n, struct topic, node);
@@ -468,7 +468,7 @@ leave_topic(struct engine *e, struct topic *t, subscriptions_left_fn *left)
         struct session *s = it->session;
         unlink_both(e, it);
         left(e, s, t->name, t->len);
-        drop(e, it);
+        free_subscription(e, it);
     }
 }
 
@@ -481,14 +481,14 @@ subscriptions_drop(struct engine *e, enum channels_kind kind, subscriptions_name
     if (!e->subscriptions)
         return true;
     buf_init(&d.topics);
-    hashed_each(&e->subscriptions->topics, choose, &d);
+    hashed_each(&e->subscriptions->topics, select_topic, &d);
     struct topic **topic = (struct topic **)(void *)buf_head(&d.topics);
     size_t n = buf_pending(&d.topics) / sizeof *topic;
     for (size_t i = 0; i < n; i++)
         set_topic_leaving(e, topic[i], true);
-    bool done = !buf_failed(&d.topics) && settle(e, &end);
+    bool done = !buf_failed(&d.topics) && commit_counts(e, &end);
     if (done && n > 0)
-        hear(e, end);
+        deliver_mail_up_to(e, end);
     for (size_t i = 0; i < n; i++) {
         if (done)
             leave_topic(e, topic[i], left);
@@ -510,13 +510,13 @@ subscriptions_end(struct engine *e, struct session *s)
             next = it->own_next;
             set_wanted(e, it->topic, it->topic->wanted - 1);
             unlink_both(e, it);
-            drop(e, it);
+            free_subscription(e, it);
         }
     }
-    settle(e, &end); /* else the cron does */
+    commit_counts(e, &end); /* else the cron does */
 }
 
-/* ---- who listens ----------------------------------------------------------------------------------- */
+/* ---- finding subscribers ---- */
 
 bool
 subscriptions_any(const struct engine *e, enum channels_kind kind, const char *name, size_t len)
@@ -544,7 +544,7 @@ subscriptions_matching(const struct engine *e, const char *channel, size_t len,
             fn(arg, t->name, t->len);
 }
 
-/* ---- a dead worker's clients ------------------------------------------------------------------------- */
+/* ---- a dead worker's clients ----------------------------------------------------------------- */
 
 #define NAME_MORE 16u /* in a request: its length, and ends of lines */
 
@@ -574,9 +574,9 @@ subscriptions_save(const struct session *s, struct resp_out *out)
     }
 }
 
-/* A channel as the region knows it. NULL: no private memory. */
+/* Returns the topic; a new one gets its count from the region. NULL: no private memory. */
 static struct topic *
-find_told(struct engine *e, enum channels_kind kind, const struct resp_arg *name)
+find_or_load_topic(struct engine *e, enum channels_kind kind, const struct resp_arg *name)
 {
     struct topic *t = find_topic(e, kind, name->data, name->len);
     if (t)
@@ -588,13 +588,14 @@ find_told(struct engine *e, enum channels_kind kind, const struct resp_arg *name
 }
 
 static bool
-rejoin(struct engine *e, struct session *s, enum channels_kind kind, const struct resp_arg *name)
+restore_subscription(
+    struct engine *e, struct session *s, enum channels_kind kind, const struct resp_arg *name)
 {
-    struct topic *t = find_told(e, kind, name);
-    struct subscription *it = t ? find(e, t, s) : NULL;
+    struct topic *t = find_or_load_topic(e, kind, name);
+    struct subscription *it = t ? find_subscription(e, t, s) : NULL;
     if (it || !t)
         return it;
-    it = make(e, t, s);
+    it = make_subscription(e, t, s);
     if (!it) {
         clean_topic(e, t);
         return false;
@@ -605,11 +606,11 @@ rejoin(struct engine *e, struct session *s, enum channels_kind kind, const struc
 }
 
 static void
-part_again(struct engine *e, struct subscription *it)
+restore_unsubscription(struct engine *e, struct subscription *it)
 {
     it->topic->wanted--;
     unlink_both(e, it);
-    drop(e, it);
+    free_subscription(e, it);
 }
 
 bool
@@ -618,18 +619,18 @@ subscriptions_resume(struct engine *e, struct session *s, enum channels_kind kin
 {
     bool ok = true;
     for (int i = 1; i < argc && ok && listens; i++)
-        ok = rejoin(e, s, kind, &argv[i]);
+        ok = restore_subscription(e, s, kind, &argv[i]);
     for (int i = 1; i < argc && !listens; i++) {
         struct topic *t = find_topic(e, kind, argv[i].data, argv[i].len);
-        struct subscription *it = t ? find(e, t, s) : NULL;
+        struct subscription *it = t ? find_subscription(e, t, s) : NULL;
         if (it)
-            part_again(e, it);
+            restore_unsubscription(e, it);
     }
     struct subscription *next = argc == 1 && !listens ? s->listens[kind].first : NULL;
     while (next) {
         struct subscription *it = next;
         next = it->own_next;
-        part_again(e, it);
+        restore_unsubscription(e, it);
     }
     return ok;
 }
@@ -655,7 +656,7 @@ subscriptions_begin_resume(struct engine *e)
 }
 
 static void
-compare(void *arg, struct hashed_node *n)
+queue_if_count_differs(void *arg, struct hashed_node *n)
 {
     struct topic *t = HASHED_OWNER(n, struct topic, node);
     if (t->wanted != t->told)
@@ -668,13 +669,13 @@ subscriptions_end_resume(struct engine *e)
     if (!e->subscriptions)
         return;
     e->subscriptions->resumes = false;
-    hashed_each(&e->subscriptions->topics, compare, e);
+    hashed_each(&e->subscriptions->topics, queue_if_count_differs, e);
 }
 
-/* ---- regular work ------------------------------------------------------------------------------------ */
+/* ---- regular work ---------------------------------------------------------------------------- */
 
 static uint32_t
-known(const struct engine *e, enum channels_kind kind, const char *name, size_t len)
+recorded_count(const struct engine *e, enum channels_kind kind, const char *name, size_t len)
 {
     const struct topic *t = find_topic(e, kind, name, len);
     return t ? t->told : 0;
@@ -689,9 +690,9 @@ subscriptions_cron(struct engine *e)
         e->subscriptions = calloc(1, sizeof *e->subscriptions);
     if (!e->subscriptions)
         return;
-    settle(e, &end);
+    commit_counts(e, &end);
     place = &e->subscriptions->mended;
-    for (unsigned i = 0; i < MEND_STEPS && channels_mend(e, place, known); i++)
+    for (unsigned i = 0; i < MEND_STEPS && channels_mend(e, place, recorded_count); i++)
         ;
 }
 

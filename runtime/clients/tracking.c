@@ -1,4 +1,5 @@
-/* tracking.c - who is told of changed keys (see tracking.h). */
+/* tracking.c - finds the clients of a changed key, and sends them invalidations (see tracking.h).
+ */
 #include "runtime/clients/tracking.h"
 
 #include <stdlib.h>
@@ -30,9 +31,9 @@ const struct part part_tracking = {.name = "tracking",
     .session_reset = tracking_end,
     .session_end = tracking_end};
 
-#define EVICT_STEP 1000u /* keys that a cron lets go beyond the limit */
+#define EVICT_STEP 1000u /* keys beyond the limit that one call evicts */
 #define FREE_STEP 20000u /* and forgotten ones that it frees */
-#define LETTERS_KEPT 65536u
+#define MESSAGES_KEPT_BYTES 65536u
 
 static void
 publish_counts(struct engine *e)
@@ -44,7 +45,7 @@ publish_counts(struct engine *e)
     cached_count(e);
 }
 
-/* ---- telling ----------------------------------------------------------------------------------- */
+/* ---- invalidating ---- */
 
 void
 tracking_push(struct engine *e, struct session *s, const char *keys, size_t len)
@@ -55,7 +56,7 @@ tracking_push(struct engine *e, struct session *s, const char *keys, size_t len)
         return;
     }
     if (s->resp < 3)
-        return; /* it could not tell this from a reply */
+        return; /* in RESP2 it would look like a reply */
     buf_init(&b);
     struct resp_out out = {.buf = &b, .version = 3};
     resp_out_push(&out, 2);
@@ -70,18 +71,18 @@ tracking_push(struct engine *e, struct session *s, const char *keys, size_t len)
     buf_destroy(&b);
 }
 
-/* A database that no rule names, if the sender has not said which. */
+/* If the sender has named no database, this returns one that no ACL rule names. */
 static unsigned
 database_of(const struct mail_changed *change)
 {
     return change->db_plus_1 ? change->db_plus_1 - 1u : SHM_DATABASES_MAX;
 }
 
-/* Tells the key's clients, but for one that changed it itself and does not want to hear of it, and
- * forgets them, and the key if nobody has read it later. A client without rights to the changed key
- * stays: it has read a key of that name in another database. `change` is NULL if the table is full. */
+/* Notifies the key's clients, except a NOLOOP client that changed it itself. Forgets them, and the
+ * key too unless a client has read it since. A client without rights to the changed key stays: it
+ * has read a key of that name in another database. `change` is NULL if the table is full. */
 static void
-let_go(struct engine *e, struct cached_key *k, const struct mail_changed *change)
+invalidate_key(struct engine *e, struct cached_key *k, const struct mail_changed *change)
 {
     /* EXISTS and STRLEN are tracked too, and need no right to read the value. */
     const struct acl_keys key = {.name = k->key, .len = k->len, .rights = 0};
@@ -111,7 +112,7 @@ let_go(struct engine *e, struct cached_key *k, const struct mail_changed *change
 }
 
 static void
-tell_one(struct engine *e, const struct mail_changed *head, const char *key, size_t klen)
+handle_change(struct engine *e, const struct mail_changed *head, const char *key, size_t klen)
 {
     if (!head->one) {
         tracking_forget_all(e);
@@ -123,13 +124,13 @@ tell_one(struct engine *e, const struct mail_changed *head, const char *key, siz
         e->cached->heard = head->one - 1;
     if (k) {
         cached_settle(e, k, numbered ? head->one - 1 : UINT64_MAX);
-        let_go(e, k, head);
+        invalidate_key(e, k, head);
     }
     tracking_prefix_changed(&e->tracking->prefixes, database_of(head), key, klen, head->client);
 }
 
-/* A letter of this round; its bytes follow, padded to 8. */
-struct noted_letter {
+/* A message of this round; its bytes follow, padded to 8. */
+struct noted_change {
     uint64_t len;
     struct mail_changed head;
 };
@@ -155,11 +156,11 @@ tracking_tell(struct engine *e)
     if (buf_failed(b))
         tracking_forget_all(e); /* nobody knows which keys these were */
     for (size_t at = 0; at < b->len && !buf_failed(b);) {
-        const struct noted_letter *l = (const struct noted_letter *)(const void *)(b->data + at);
-        tell_one(e, &l->head, (const char *)(l + 1), l->len - sizeof l->head);
+        const struct noted_change *l = (const struct noted_change *)(const void *)(b->data + at);
+        handle_change(e, &l->head, (const char *)(l + 1), l->len - sizeof l->head);
         at += (sizeof l->len + l->len + 7) / 8 * 8;
     }
-    buf_clear(b, LETTERS_KEPT);
+    buf_clear(b, MESSAGES_KEPT_BYTES);
     publish_counts(e);
 }
 
@@ -190,7 +191,7 @@ tracking_forget_all(struct engine *e)
     publish_counts(e);
 }
 
-/* ---- sessions ---------------------------------------------------------------------------------- */
+/* ---- sessions -------------------------------------------------------------------------------- */
 
 bool
 tracking_open(struct engine *e)
@@ -226,7 +227,7 @@ tracking_end(struct engine *e, struct session *s)
     s->redirect = 0;
     if (t->prefixes.count == 0)
         interest_set(e, &interest_shared(e->control)->broadcast, false);
-    if (--t->clients == 0) { /* nobody is told of their changes any more */
+    if (--t->clients == 0) { /* no client needs the listed keys any more */
         tracking_rest(e);
         cached_forget_all(e);
     }
@@ -247,9 +248,9 @@ tracking_inherit(struct engine *e)
         e->tracking->redirect.orphans = true;
 }
 
-/* ---- a dead worker's clients ------------------------------------------------------------------ */
+/* ---- a dead worker's clients ----------------------------------------------------------------- */
 
-/* What stands in front of the prefixes. */
+/* The arguments before the prefixes. */
 enum { SAVED_FLAGS = 1, SAVED_REDIRECT, SAVED_SLOT, SAVED_ADDRESS, SAVED_WORDS };
 
 static void
@@ -279,7 +280,8 @@ number_of(const struct resp_arg *word)
     return (uint64_t)n;
 }
 
-/* CLIENT CACHING NO may have been heeded: then the next key is to be noted, as it is without. */
+/* CLIENT CACHING NO may have been used up already. Then the next key must be tracked, so this
+ * clears the flag. */
 static uint32_t
 flags_of(const struct resp_arg *word)
 {
@@ -306,9 +308,9 @@ tracking_resume(struct engine *e, struct session *s, int argc, const struct resp
     return true;
 }
 
-/* What they have changed till now nobody may have told. */
+/* Until the epoch has passed, other processes may have changed keys without a message. */
 static void
-await_others(struct engine *e)
+invalidate_after_epoch(struct engine *e)
 {
     struct tracking *t = e->tracking;
     if (t->unseen == 0 || !shm_epoch_passed(e->region, t->unseen, e->slot))
@@ -319,7 +321,7 @@ await_others(struct engine *e)
 
 /* ---- regular work ---------------------------------------------------------------------------- */
 
-/* Over all workers; each lets keys of its own go. */
+/* The limit applies to all workers together; each evicts its own keys. */
 static bool
 is_over_limit(const struct engine *e)
 {
@@ -337,7 +339,7 @@ tracking_limit(struct engine *e)
         struct hashed_node *n = hashed_random(keys, rand_next(&e->exec.random));
         struct cached_key *k = HASHED_OWNER(n, struct cached_key, node);
         cached_settle(e, k, UINT64_MAX);
-        let_go(e, k, NULL);
+        invalidate_key(e, k, NULL);
     }
     publish_counts(e);
 }
@@ -347,7 +349,7 @@ tracking_cron(struct engine *e)
 {
     if (!e->tracking)
         return;
-    await_others(e);
+    invalidate_after_epoch(e);
     cached_free_forgotten(e, FREE_STEP);
     e->tracking->elsewhere = CONTROL_SUM(e->control, tracked_keys) - e->cached->keys.count;
     tracking_limit(e);

@@ -1,17 +1,17 @@
-/* tracking.h - client-side caching: clients that keep values, and are told when these are no longer
- * good.
+/* tracking.h - client-side caching: sends invalidations to clients that cache values.
  *
- * What this worker's clients have read stands in private memory (watch/cached.h). When another process,
- * or this one, has changed a key that some worker may know of, that worker gets a message (interest.h),
- * tells its clients and forgets the key, as Redis does. So
- *   - a message is looked at behind the reply: no invalidation comes before the value that it follows;
- *   - a message that finds the mailbox full leaves a mark, and all clients are told to forget
- *     everything, as they are after FLUSHALL.
- * Clients in BCAST mode hear of all keys with a prefix (tracking_prefix.h); a client may have
- * another one hear for it (tracking_redirect.h).
+ * Private memory lists the keys that this worker's clients have read (watch/cached.h). When any
+ * process changes a key that a worker may have listed, that worker gets a message (interest.h). It
+ * notifies its clients and forgets the key, as Redis does.
+ *   - The worker reads the message after it has written the reply, so no invalidation overtakes its
+ *     value.
+ *   - If the mailbox is full, the sender sets a mark, and all clients are told to forget
+ *     everything, as after FLUSHALL.
+ * Clients in BCAST mode get invalidations for all keys with a prefix (tracking_prefix.h). A client
+ * may redirect its invalidations to another one (tracking_redirect.h).
  *
- * Process: worker. Locks: none. Crash: nobody knows any more who has read what: the successor tells all
- * clients that track to forget everything, and they go on as before.
+ * Process: worker. Locks: none. Crash: the list of keys is lost, so the successor tells all
+ * tracking clients to forget everything. They keep tracking.
  */
 #ifndef KVSTASH_CLIENTS_TRACKING_H
 #define KVSTASH_CLIENTS_TRACKING_H
@@ -21,10 +21,11 @@
 #include "runtime/clients/tracking_redirect.h"
 
 struct tracking {
-    uint64_t elsewhere; /* keys of other workers, at the last regular look */
+    uint64_t elsewhere; /* keys of other workers, at the last cron */
     uint64_t clients;
-    uint64_t unseen; /* an epoch: until it has passed others may not know that somebody tracks; 0 */
-    struct buf letters; /* keys that have changed, of the mail that is being looked at */
+    /* Until this epoch has passed, others may not know that a client tracks; or 0. */
+    uint64_t unseen;
+    struct buf letters; /* changed keys from the mail that is being read */
     struct tracking_prefixes prefixes;
     struct tracking_redirect redirect;
 };
@@ -37,35 +38,38 @@ struct tracking {
 bool tracking_open(struct engine *e);
 /* The session tracks from now on, with these flags. False: no private memory. */
 bool tracking_begin(struct engine *e, struct session *s, uint32_t flags);
-/* It does so no more. */
+/* The session stops tracking. */
 void tracking_end(struct engine *e, struct session *s);
-/* Says that no client of this worker tracks, if that is so and its predecessor's are dealt with. */
+/* Clears this worker's tracking bit, if no client tracks and the predecessor's redirect targets are
+ * notified. */
 void tracking_rest(struct engine *e);
 
-/* MAIL_CHANGED. */
+/* Handles MAIL_CHANGED. */
 void tracking_deliver(struct engine *e, const char *bytes, size_t len);
-/* Tells clients of what was delivered: behind the replies that came with it, for those who had waited for data. */
+/* Sends the invalidations for the delivered mail. They follow the replies for blocked clients that
+ * came with it. */
 void tracking_tell(struct engine *e);
-/* All mail that was there is told. No transaction is under way. */
+/* All waiting mail is handled. No transaction is running. */
 void tracking_told_all(struct engine *e);
-/* Its mark. */
+/* Tells all clients to forget everything, as when MAIL_CHANGED has found the mailbox full. */
 void tracking_forget_all(struct engine *e);
-/* Tells a session: `keys` is a RESP array; len 0: all. */
+/* Sends an invalidation to a session. `keys` is a RESP array; len 0: all keys. */
 void tracking_push(struct engine *e, struct session *s, const char *keys, size_t len);
 
-/* ---- for a successor, and by him (saved.h) ---- */
+/* ---- saving and restoring (saved.h) ---- */
 
-/* Writes what a session that tracks has said of it. */
+/* Writes a tracking session's options as a request. */
 #define TRACKING_SAVED "TRACKING"
 void tracking_save(const struct engine *e, const struct session *s, struct resp_out *out);
-/* The session tracks as this says, and is told to forget everything. False: no private memory. */
+/* Restores tracking from such a request, and tells the client to forget everything. False: no
+ * private memory. */
 bool tracking_resume(struct engine *e, struct session *s, int argc, const struct resp_arg *argv);
 
-/* At a worker's start: what clients of its predecessor had told to others is no longer sure. */
+/* At a worker's start: redirected invalidations of its predecessor may be lost. */
 void tracking_inherit(struct engine *e);
-/* Lets keys beyond tracking-table-max-keys go, some at a time. */
+/* Evicts keys beyond tracking-table-max-keys, some at a time. */
 void tracking_limit(struct engine *e);
-/* Regular work: the same, and memory of what was forgotten. */
+/* Regular work: does the same, and frees forgotten keys. */
 void tracking_cron(struct engine *e);
 void tracking_close(struct engine *e);
 

@@ -1,4 +1,5 @@
-/* tracking_prefix.c - prefixes, their clients, and the keys of one round (see tracking_prefix.h). */
+/* tracking_prefix.c - prefixes, their clients, and the keys of one round (see tracking_prefix.h).
+ */
 #include "runtime/clients/tracking_prefix.h"
 
 #include <stdlib.h>
@@ -33,16 +34,16 @@ pad8(size_t n)
 }
 
 static int
-compare(const char *a, size_t alen, const char *b, size_t blen)
+compare_bytes(const char *a, size_t alen, const char *b, size_t blen)
 {
     int order = memcmp(a, b, alen < blen ? alen : blen);
     return order ? order : alen < blen ? -1 : alen > blen;
 }
 
-/* ---- who listens to what ------------------------------------------------------------------ */
+/* ---- prefixes and their clients ---- */
 
 static bool
-has(const struct tracking_prefix *p, const struct session *s)
+has_client(const struct tracking_prefix *p, const struct session *s)
 {
     for (size_t i = 0; i < p->n; i++)
         if (p->client[i] == s)
@@ -50,14 +51,14 @@ has(const struct tracking_prefix *p, const struct session *s)
     return false;
 }
 
-/* Its place in the order; it is there already if *at is the same. */
+/* Returns the prefix's place in the sorted list; if it exists, *at is that prefix. */
 static struct tracking_prefix **
 place_of(struct tracking_prefixes *p, const char *text, size_t len)
 {
     const struct tracking_prefix *last = p->last;
-    bool behind = last && compare(last->bytes, last->text.len, text, len) < 0;
+    bool behind = last && compare_bytes(last->bytes, last->text.len, text, len) < 0;
     struct tracking_prefix **at = behind ? &p->last->next : &p->first;
-    while (*at && compare((*at)->bytes, (*at)->text.len, text, len) < 0)
+    while (*at && compare_bytes((*at)->bytes, (*at)->text.len, text, len) < 0)
         at = &(*at)->next;
     return at;
 }
@@ -85,7 +86,7 @@ tracking_prefix_add(struct tracking_prefixes *p, struct session *s, const char *
     struct tracking_prefix *it = find_or_make(p, text, len);
     if (it)
         p->last = it;
-    if (!it || has(it, s))
+    if (!it || has_client(it, s))
         return it;
     if (it->n == it->room) {
         size_t room = it->room ? 2 * it->room : 4;
@@ -128,7 +129,7 @@ tracking_prefix_overlap(
 {
     for (const struct tracking_prefix *it = p->first; it; it = it->next) {
         size_t both = it->text.len < text->len ? it->text.len : text->len;
-        if (memcmp(it->bytes, text->data, both) == 0 && has(it, s))
+        if (memcmp(it->bytes, text->data, both) == 0 && has_client(it, s))
             return &it->text;
     }
     return NULL;
@@ -139,11 +140,11 @@ tracking_prefix_each(const struct tracking_prefixes *p, const struct session *s,
     void (*fn)(void *arg, const struct resp_arg *text), void *arg)
 {
     for (const struct tracking_prefix *it = p->first; it; it = it->next)
-        if (has(it, s))
+        if (has_client(it, s))
             fn(arg, &it->text);
 }
 
-/* ---- what has changed --------------------------------------------------------------------------- */
+/* ---- what has changed ------------------------------------------------------------------------ */
 
 void
 tracking_prefix_changed(
@@ -162,7 +163,7 @@ by_key(const void *a, const void *b)
 {
     const struct changed *x = *(const struct changed *const *)a;
     const struct changed *y = *(const struct changed *const *)b;
-    int order = compare((const char *)(x + 1), x->len, (const char *)(y + 1), y->len);
+    int order = compare_bytes((const char *)(x + 1), x->len, (const char *)(y + 1), y->len);
     return order ? order : x < y ? -1 : x > y; /* of one key the last change comes last */
 }
 
@@ -175,7 +176,7 @@ same_name(const struct changed *a, const struct changed *b)
 /* The changes in the order of their keys; of a run in one database only the last. *n: how many.
  * NULL: no private memory. */
 static const struct changed **
-in_order(const struct buf *b, size_t *n)
+sorted_changes(const struct buf *b, size_t *n)
 {
     size_t all = 0, left = 0;
     for (size_t at = 0; at < b->len; all++)
@@ -206,7 +207,7 @@ is_visible(const struct changed *c, const struct tracking_prefix *p, const struc
         (!s || acl_permit_tracked(s, c->db, &key));
 }
 
-/* An array of the keys that fit and that the session is to hear of; for NULL, of all that fit.
+/* Writes an array of the matching keys that the session may get; for NULL, of all matching keys.
  * False: there is none. */
 static bool
 write_keys(struct buf *b, const struct tracking_prefix *p, const struct changed **key, size_t n,
@@ -231,7 +232,8 @@ write_keys(struct buf *b, const struct tracking_prefix *p, const struct changed 
 }
 
 static void
-tell_one(struct engine *e, const struct tracking_prefix *p, const struct changed **key, size_t n)
+invalidate_prefix(
+    struct engine *e, const struct tracking_prefix *p, const struct changed **key, size_t n)
 {
     struct buf all, own;
     buf_init(&all);
@@ -258,11 +260,11 @@ tracking_prefix_tell(struct engine *e)
     size_t n = 0;
     if (!p || (p->changed.len == 0 && !buf_failed(&p->changed)))
         return;
-    const struct changed **key = buf_failed(&p->changed) ? NULL : in_order(&p->changed, &n);
+    const struct changed **key = buf_failed(&p->changed) ? NULL : sorted_changes(&p->changed, &n);
     if (!key)
         tracking_forget_all(e); /* nobody knows which keys these were */
     for (const struct tracking_prefix *it = p->first; key && it; it = it->next)
-        tell_one(e, it, key, n);
+        invalidate_prefix(e, it, key, n);
     free(key);
     buf_clear(&p->changed, CHANGED_KEPT);
 }

@@ -1,8 +1,8 @@
-/* tracking_prefix.h - CLIENT TRACKING with BCAST: clients that hear of every key with some prefix.
+/* tracking_prefix.h - CLIENT TRACKING with BCAST: sends invalidations for all keys with a prefix.
  *
- * Changed keys are collected while a worker goes through its mail; at the end each prefix's clients get
- * one message with all that fit it, in order, each once. A client with NOLOOP is spared what it
- * changed last itself. A client hears only of keys that its user may read in their database.
+ * The worker collects changed keys while it reads its mail. Then each prefix's clients get one
+ * message with all matching keys, sorted, each once. A NOLOOP client does not get keys that it
+ * changed last itself. A client gets only keys that its user may read in their database.
  *
  * Private memory, one thread.
  */
@@ -13,12 +13,12 @@
 #include "lib/resp/resp_parse.h"
 #include "runtime/server/engine.h"
 
-#define TRACKING_PREFIX_BYTES 64u /* that one takes, about */
+#define TRACKING_PREFIX_BYTES 64u /* the approximate memory of one prefix */
 
 struct tracking_prefix;
 struct tracking_prefixes {
     struct tracking_prefix *first; /* in order of their bytes */
-    struct tracking_prefix *last;  /* that was added; many that come in order are added at once */
+    struct tracking_prefix *last;  /* the last one added, which speeds up adding in sorted order */
     size_t count;
     struct buf changed; /* keys of this round */
 };
@@ -36,7 +36,7 @@ void tracking_prefix_each(const struct tracking_prefixes *p, const struct sessio
 
 void tracking_prefix_changed(
     struct tracking_prefixes *p, unsigned db, const char *key, size_t klen, uint64_t client);
-/* Tells what has changed since the last call. */
+/* Sends the keys that have changed since the last call. */
 void tracking_prefix_tell(struct engine *e);
 void tracking_prefix_close(struct tracking_prefixes *p);
 

@@ -1,4 +1,4 @@
-/* tracking_redirect.c - what one client hears for another (see tracking_redirect.h). */
+/* tracking_redirect.c - forwards invalidations between workers (see tracking_redirect.h). */
 #include "runtime/clients/tracking_redirect.h"
 
 #include <stdlib.h>
@@ -11,16 +11,16 @@
 #include "runtime/server/control.h"
 #include "runtime/server/mail.h"
 
-enum handed_what {
-    HANDED_KEYS,   /* for `target`, tracked by `origin` */
-    HANDED_HELLO,  /* `target` will hear for others */
-    HANDED_BROKEN, /* for `origin`: there is no `target` */
-    HANDED_ORPHAN, /* for all that heard for others: everything */
-    HANDED_AGAIN,  /* never sent: HANDED_BROKEN, once `target` is no longer between two workers */
+enum redirect_kind {
+    REDIRECT_KEYS,   /* for `target`, tracked by `origin` */
+    REDIRECT_HELLO,  /* `target` becomes a target */
+    REDIRECT_BROKEN, /* for `origin`: there is no `target` */
+    REDIRECT_ORPHAN, /* all targets must forget everything */
+    REDIRECT_AGAIN,  /* never sent: REDIRECT_BROKEN, once `target` has finished its move */
 };
 
 /* The keys follow. */
-struct handed {
+struct redirect_message {
     uint32_t what;
     uint32_t len;
     struct shm_mail_address from, to;
@@ -34,7 +34,7 @@ pad8(size_t n)
 }
 
 static void
-wait(struct engine *e, const struct handed *h, const char *keys)
+queue_message(struct engine *e, const struct redirect_message *h, const char *keys)
 {
     struct buf *b = &e->tracking->redirect.waiting;
     if (!buf_reserve(b, sizeof *h + pad8(h->len)))
@@ -47,13 +47,13 @@ wait(struct engine *e, const struct handed *h, const char *keys)
 /* ---- on the target's worker ---------------------------------------------------------------- */
 
 static void
-push(struct engine *e, struct session *s, const char *keys, size_t len)
+push_invalidation(struct engine *e, struct session *s, const char *keys, size_t len)
 {
     struct buf b;
     buf_init(&b);
     struct resp_out out = {.buf = &b, .version = s->resp};
     if (s->resp < 3 && !session_listens(s))
-        return; /* it could not tell this from a reply */
+        return; /* in RESP2 it would look like a reply */
     resp_out_push(&out, s->resp < 3 ? 3 : 2);
     resp_out_bulk_str(&out, s->resp < 3 ? "message" : "invalidate");
     if (s->resp < 3)
@@ -70,7 +70,7 @@ void
 tracking_redirect_forget(struct engine *e, struct session *s)
 {
     if (s->flags & SESSION_HEARS)
-        push(e, s, "", 0);
+        push_invalidation(e, s, "", 0);
 }
 
 static void
@@ -110,23 +110,23 @@ is_between_workers(struct engine *e, uint64_t client)
 }
 
 static void
-tell_broken(struct engine *e, uint64_t origin, uint64_t target)
+handle_missing_target(struct engine *e, uint64_t origin, uint64_t target)
 {
     struct session *s = clients_find(e, origin);
     struct buf b;
     if (!s || !(s->flags & SESSION_TRACKING) || s->redirect != target)
         return;
-    /* did it go to another worker? Then it has missed something */
+    /* If the target has only moved to another worker, it has missed an invalidation. */
     if (!(s->flags & SESSION_REDIRECT_BROKEN) && tracking_redirect_to(e, s, target)) {
         tracking_redirect_push(e, s, "", 0);
         return;
     }
     if (!(s->flags & SESSION_REDIRECT_BROKEN) && moving_exists(e, target)) {
-        const struct handed again = {.what = HANDED_AGAIN,
+        const struct redirect_message again = {.what = REDIRECT_AGAIN,
             .to = shm_mail_address(e->region, e->slot),
             .origin = origin,
             .target = target};
-        wait(e, &again, "");
+        queue_message(e, &again, "");
         return;
     }
     s->flags |= SESSION_REDIRECT_BROKEN;
@@ -141,48 +141,48 @@ tell_broken(struct engine *e, uint64_t origin, uint64_t target)
     buf_destroy(&b);
 }
 
-/* ---- both ---------------------------------------------------------------------------------------- */
+/* ---- both ------------------------------------------------------------------------------------ */
 
-/* Its record is to say so, for a successor. */
+/* The empty push saves the flag in the client's record, for a successor. */
 static void
-begin_to_hear(struct engine *e, struct session *s)
+mark_as_target(struct engine *e, struct session *s)
 {
     s->flags |= SESSION_HEARS;
     e->hooks.push(e->hooks.arg, s, "", 0);
 }
 
-/* Done on the worker that it is for. */
+/* Runs on the receiving worker. */
 static void
-take(struct engine *e, const struct handed *h, const char *keys)
+handle_message(struct engine *e, const struct redirect_message *h, const char *keys)
 {
     struct session *s = clients_find(e, h->target);
-    struct handed back = {.what = HANDED_BROKEN,
+    struct redirect_message back = {.what = REDIRECT_BROKEN,
         .from = h->to,
         .to = h->from,
         .origin = h->origin,
         .target = h->target};
-    switch ((enum handed_what)h->what) {
-    case HANDED_ORPHAN:
+    switch ((enum redirect_kind)h->what) {
+    case REDIRECT_ORPHAN:
         tracking_redirect_forget_all(e);
         return;
-    case HANDED_BROKEN:
-    case HANDED_AGAIN:
-        tell_broken(e, h->origin, h->target);
+    case REDIRECT_BROKEN:
+    case REDIRECT_AGAIN:
+        handle_missing_target(e, h->origin, h->target);
         return;
-    case HANDED_HELLO:
-    case HANDED_KEYS:
+    case REDIRECT_HELLO:
+    case REDIRECT_KEYS:
         if (s && !(s->flags & SESSION_HEARS))
-            begin_to_hear(e, s);
-        if (s && h->what == HANDED_KEYS)
-            push(e, s, keys, h->len);
-        if (!s && h->what == HANDED_KEYS)
-            wait(e, &back, "");
+            mark_as_target(e, s);
+        if (s && h->what == REDIRECT_KEYS)
+            push_invalidation(e, s, keys, h->len);
+        if (!s && h->what == REDIRECT_KEYS)
+            queue_message(e, &back, "");
     }
 }
 
 /* False: its worker's mailbox has no room now. */
 static bool
-send(struct engine *e, const struct handed *h)
+send_message(struct engine *e, const struct redirect_message *h)
 {
     if (!shm_tx_begin(&e->tx))
         return false;
@@ -192,11 +192,11 @@ send(struct engine *e, const struct handed *h)
     return shm_tx_commit(&e->tx);
 }
 
-/* Whoever heard for clients of this slot's dead owner is to forget everything. False: not yet. */
+/* Tells the targets of the dead owner's clients to forget everything. False: try again later. */
 static bool
-tell_orphans(struct engine *e)
+notify_orphaned_targets(struct engine *e)
 {
-    const struct handed h = {.what = HANDED_ORPHAN};
+    const struct redirect_message h = {.what = REDIRECT_ORPHAN};
     struct shm_mail_address to[SHM_SLOTS_MAX];
     unsigned n = 0;
     if (!shm_tx_begin(&e->tx))
@@ -209,10 +209,10 @@ tell_orphans(struct engine *e)
     return shm_tx_commit(&e->tx);
 }
 
-/* Something to be handed on was lost for want of memory: whoever it may have been for is closed, and so
- * knows. */
+/* A message to forward was lost for lack of memory. This closes each client that it may concern, so
+ * that the client notices. */
 static void
-close_one(void *arg, struct hashed_node *n)
+close_if_redirecting(void *arg, struct hashed_node *n)
 {
     struct engine *e = arg;
     struct session *s = HASHED_OWNER(n, struct session, by_id);
@@ -227,33 +227,33 @@ tracking_redirect_go(struct engine *e)
 {
     struct tracking_redirect *r = e->tracking ? &e->tracking->redirect : NULL;
     struct buf *b = r ? &r->waiting : NULL;
-    if (r && r->orphans && tell_orphans(e)) {
+    if (r && r->orphans && notify_orphaned_targets(e)) {
         r->orphans = false;
         tracking_rest(e);
     }
     if (b && buf_failed(b)) {
         buf_clear(b, 0);
-        hashed_each(&e->sessions, close_one, e);
+        hashed_each(&e->sessions, close_if_redirecting, e);
     }
     while (b && buf_pending(b) > 0) {
-        struct buf now = *b; /* what is done may add something */
+        struct buf now = *b; /* handling a message may queue more */
         size_t at = now.off;
         buf_init(b);
-        for (const struct handed *h; at < now.len; at += sizeof *h + pad8(h->len)) {
-            h = (const struct handed *)(const void *)(now.data + at);
+        for (const struct redirect_message *h; at < now.len; at += sizeof *h + pad8(h->len)) {
+            h = (const struct redirect_message *)(const void *)(now.data + at);
             uint32_t alive = shm_mail_address(e->region, h->to.slot).generation;
-            if (h->what == HANDED_AGAIN && is_between_workers(e, h->target))
+            if (h->what == REDIRECT_AGAIN && is_between_workers(e, h->target))
                 break;
             if (h->to.slot == e->slot)
-                take(e, h, (const char *)(h + 1));
-            else if (alive != h->to.generation && h->what == HANDED_KEYS)
-                tell_broken(e, h->origin, h->target);
-            else if (alive == h->to.generation && !send(e, h))
+                handle_message(e, h, (const char *)(h + 1));
+            else if (alive != h->to.generation && h->what == REDIRECT_KEYS)
+                handle_missing_target(e, h->origin, h->target);
+            else if (alive == h->to.generation && !send_message(e, h))
                 break;
         }
         bool stuck = at < now.len;
         buf_consume(&now, at - now.off);
-        if (stuck) { /* in front of what came meanwhile */
+        if (stuck) { /* these stay before the messages queued meanwhile */
             buf_append(&now, buf_pending(b) ? buf_head(b) : "", buf_pending(b));
             buf_destroy(b);
             *b = now;
@@ -266,22 +266,22 @@ tracking_redirect_go(struct engine *e)
 void
 tracking_redirect_deliver(struct engine *e, const char *bytes, size_t len)
 {
-    const struct handed *h = (const struct handed *)(const void *)bytes;
+    const struct redirect_message *h = (const struct redirect_message *)(const void *)bytes;
     xassert(len == sizeof *h + h->len);
     if (tracking_open(e))
-        take(e, h, (const char *)(h + 1));
+        handle_message(e, h, (const char *)(h + 1));
 }
 
 void
 tracking_redirect_push(struct engine *e, const struct session *s, const char *keys, size_t len)
 {
-    const struct handed h = {.what = HANDED_KEYS,
+    const struct redirect_message h = {.what = REDIRECT_KEYS,
         .len = (uint32_t)len,
         .from = shm_mail_address(e->region, e->slot),
         .to = s->redirect_to,
         .origin = s->id,
         .target = s->redirect};
-    wait(e, &h, keys);
+    queue_message(e, &h, keys);
 }
 
 bool
@@ -290,13 +290,13 @@ tracking_redirect_to(struct engine *e, struct session *s, uint64_t client)
     const struct shm_mail_address to = find_worker(e, client);
     if (to.generation == 0)
         return false;
-    const struct handed hello = {.what = HANDED_HELLO,
+    const struct redirect_message hello = {.what = REDIRECT_HELLO,
         .from = shm_mail_address(e->region, e->slot),
         .to = to,
         .origin = s->id,
         .target = client};
     s->redirect = client;
     s->redirect_to = to;
-    wait(e, &hello, "");
+    queue_message(e, &hello, "");
     return true;
 }

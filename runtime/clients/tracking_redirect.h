@@ -1,14 +1,15 @@
-/* tracking_redirect.h - CLIENT TRACKING with REDIRECT: one client hears what another one tracks.
+/* tracking_redirect.h - CLIENT TRACKING with REDIRECT: forwards one client's invalidations to
+ * another client.
  *
- * The two may be on different workers, so what is to be told goes there by mail. All of it waits until
- * the replies of this turn have left: the value first, then what ends it. A client that is not there
- * any more is told back, and who redirected to it learns that its redirection is broken, as in Redis.
- * If it has only gone to another worker (worker/moves.h), it is told to forget everything.
+ * The two may be on different workers, so invalidations travel by mail. They wait until this turn's
+ * replies are sent, so the value precedes its invalidation. If the target has gone, its worker
+ * reports that back, and the origin learns that its redirection is broken, as in Redis. If the
+ * target has only moved to another worker (worker/moves.h), it is told to forget everything.
  *
- * A worker that dies may have had something to hand on, and nobody knows any more which client has read
- * which key. So the heir has every client that ever heard for others forget everything.
+ * A dead worker may have had invalidations to forward, and its list of read keys is lost. So its
+ * successor tells every client that ever was a target to forget everything.
  *
- * Process: worker. Locks: those of the mail. Crash: as told.
+ * Process: worker. Locks: those of the mail. Crash: see above.
  */
 #ifndef KVSTASH_CLIENTS_TRACKING_REDIRECT_H
 #define KVSTASH_CLIENTS_TRACKING_REDIRECT_H
@@ -18,23 +19,23 @@
 #include "shm/shm_mail.h"
 
 struct tracking_redirect {
-    struct buf waiting; /* what is to be handed on */
-    /* others may have heard for clients of this slot's dead owner, and are to be told */
+    struct buf waiting; /* messages to forward */
+    /* The clients of this slot's dead owner may have had targets, which must be notified. */
     bool orphans;
 };
 
-/* The session has another client hear for it; that one's worker is told. False: there is no such
- * client. */
+/* Redirects the session's invalidations to a client, and notifies that client's worker. False:
+ * there is no such client. */
 bool tracking_redirect_to(struct engine *e, struct session *s, uint64_t client);
-/* Hands keys (a RESP array; len 0: all) to the client that hears for the session. */
+/* Queues keys (a RESP array; len 0: all) for the session's target. */
 void tracking_redirect_push(
     struct engine *e, const struct session *s, const char *keys, size_t len);
-/* Does what waits. The replies have left. */
+/* Forwards the queued messages. Call it after the replies are sent. */
 void tracking_redirect_go(struct engine *e);
-/* MAIL_HANDED_ON, and its mark. */
+/* Handle MAIL_HANDED_ON, and the mark that it sets in a full mailbox. */
 void tracking_redirect_deliver(struct engine *e, const char *bytes, size_t len);
 void tracking_redirect_forget_all(struct engine *e);
-/* For one client, if it hears for others. */
+/* The same for one client, if it is a target. */
 void tracking_redirect_forget(struct engine *e, struct session *s);
 
 #endif

@@ -1,7 +1,8 @@
-/* unserved.c - what was taken for clients that had gone (see unserved.h).
+/* unserved.c - builds and runs the commands that undo a pop (see unserved.h).
  *
- * A reply says all: [key, element] or [key, [element, ...]] of a list, [key, member, score] or [key, [[member, score], ...]] of a sorted
- * set. The command that undoes it is made at once, of words that lie in the reply.
+ * The reply has all that is needed: [key, element] or [key, [element, ...]] for a list, [key,
+ * member, score] or [key, [[member, score], ...]] for a sorted set. The command is built at once,
+ * and its arguments point into the parsed reply.
  */
 #include "runtime/clients/unserved.h"
 
@@ -13,7 +14,7 @@
 #include "runtime/exec/exec_ahead.h"
 #include "lib/resp/resp_read.h"
 
-#define WORDS_IN_FRONT 3u /* of elements: the command, the key, and NX */
+#define WORDS_IN_FRONT 3u /* before the elements: the command, the key, and NX */
 
 struct unserved {
     struct unserved *next; /* taken before */
@@ -37,9 +38,9 @@ add_member(struct unserved *u, const struct resp_value *member, const struct res
     add_word(u, member->text, member->len);
 }
 
-/* The command that puts it back. */
+/* Builds the command that puts the data back. */
 static void
-add_words(struct unserved *u, enum cmd_popped popped)
+build_undo_command(struct unserved *u, enum cmd_popped popped)
 {
     const struct resp_value *key = &u->reply->child[0], *what = &u->reply->child[1];
     const char *name = popped == CMD_POPPED_MEMBERS ? "ZADD"
@@ -95,11 +96,11 @@ unserved_keep(struct engine *e, enum cmd_popped popped, unsigned db, uint64_t pl
         return;
     }
     *u = (struct unserved){.next = e->exec.unserved, .reply = value, .place = place, .db = db};
-    add_words(u, popped);
+    build_undo_command(u, popped);
     e->exec.unserved = u;
 }
 
-/* False: it is to be tried again later. */
+/* False: try again later. */
 static bool
 put_back(struct engine *e, const struct unserved *u, struct buf *reply)
 {
@@ -109,7 +110,7 @@ put_back(struct engine *e, const struct unserved *u, struct buf *reply)
     struct resp_out out = {.buf = reply, .version = 2};
     struct cmd c;
     bool done = exec_replay_open(&c, e, &nobody, u->argc, u->argv, &out) == EXEC_REPLAY_READY;
-    e->tx.urgent = true; /* the memory was its own a moment ago */
+    e->tx.urgent = true; /* the data had this memory a moment ago */
     done = done && exec_replay(&c) == EXEC_DONE && buf_pending(reply) > 0;
     ticket = nobody.ticket;
     if (done && buf_head(reply)[0] == '-') {

@@ -1,28 +1,33 @@
-/* unserved.h - data that were taken for a waiting client which had gone when they were to be sent: they are put back where they were.
+/* unserved.h - puts back data that were popped for a blocked client which left before it got them.
  *
- * An element of a list goes back to the end that it was popped from, a member of a sorted set gets its score again unless somebody has
- * added it since. What was taken last is put back first, so several elements have their old order again. The log gets a command for it, and
- * clients that wait for the key are served. Several workers put back what each has, in the order in which they come to it: elements that they
- * took from one list may then be in another order than before. Elements that were moved (BLMOVE) lie in their new list, entries of a stream (XREADGROUP) in the
- * consumer's list of pending ones: there is nothing to put back.
+ * A list element returns to the end that it was popped from. A member of a sorted set gets its
+ * score again, unless a client has added it since. The data popped last go back first, so several
+ * elements regain their old order. The log gets a command for it, and clients that are blocked on
+ * the key are served. Workers put back independently, so elements that several took from one list
+ * may end up in another order. Nothing goes back for BLMOVE, whose element lies in its new list, or
+ * for XREADGROUP, whose entries lie in the consumer's pending list.
  *
- * Process: worker. Locks: the functions that put back take the shards of the keys. Crash: what still lies in the dead worker's mailbox is put back by its
- * successor (worker/inbox.h); what only the process had is lost.
- * Fails: a key that is of another type by now, or no private memory: told in the log.
+ * Process: worker. Locks: the functions that put back take the keys' shards. Crash: the successor
+ * puts back what still lies in the dead worker's mailbox (worker/inbox.h); data that only the
+ * process had are lost.
+ * Fails: it logs a key that has another type by now, and a lack of private memory.
  */
 #ifndef KVSTASH_CLIENTS_UNSERVED_H
 #define KVSTASH_CLIENTS_UNSERVED_H
 
 #include "runtime/call/cmd.h"
 
-/* These are to be put back: the reply tells what they are, and `place` where the mailbox has them; 0: no more. */
+/* Queues the data of this reply to be put back. place: where the mailbox has them; 0: it no longer
+ * does. */
 void unserved_keep(struct engine *e, enum cmd_popped popped, unsigned db, uint64_t place,
     const char *reply, size_t len);
-/* The place of those that are to be put back next. */
+/* The mailbox place of the data that go back next. */
 uint64_t unserved_next(const struct engine *e);
-/* From now on only this process has them: returns a place that some had, until there is none (0). */
+/* Detaches one queued item from the mailbox, so that only this process has it. Returns its place,
+ * or 0 if none is left. */
 uint64_t unserved_let_go(struct engine *e);
-/* Puts these back; `reply`, which is empty, gets the command's. False: it is not possible now. Between two requests. */
+/* Puts back the next data, between two requests. `reply` is empty, and gets the command's reply.
+ * False: it is not possible now. */
 bool unserved_put_back_next(struct engine *e, struct buf *reply);
 /* Puts all back, as far as that is possible now. */
 void unserved_put_back(struct engine *e);

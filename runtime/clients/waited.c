@@ -1,4 +1,4 @@
-/* waited.c - the costs of commands that waited (see waited.h). */
+/* waited.c - copies a blocked command, and records its duration (see waited.h). */
 #include "runtime/clients/waited.h"
 
 #include <stdlib.h>

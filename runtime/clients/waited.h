@@ -1,9 +1,12 @@
-/* waited.h - what a command cost that waited for data: slow log, LATENCY and histograms, once it has its answer.
+/* waited.h - records a blocking command in the slow log, LATENCY and the histograms, once it is
+ * answered.
  *
- * As in Redis its time is what it took to find nothing and what it took to serve it, without the wait between; and one whose time
- * is over is told nowhere. Its words are kept for the slow log, and for a new check of its user's rights.
+ * As in Redis, its duration is the time to find nothing plus the time to serve it, without the wait
+ * between. A command that times out is not recorded. The module keeps the arguments for the slow
+ * log, and to check the user's rights again.
  *
- * Process: workers, for their own clients. Locks: the slow log's and the latency table's; the caller holds none. Crash: private memory.
+ * Process: workers, for their own clients. Locks: the slow log's and the latency table's; the
+ * caller holds none. Crash: private memory.
  */
 #ifndef KVSTASH_CLIENTS_WAITED_H
 #define KVSTASH_CLIENTS_WAITED_H
@@ -18,7 +21,7 @@ struct waited {
 
 /* The command begins to wait. NULL: no private memory. Owned by the caller: waited_free. */
 struct waited *waited_begin(const struct cmd *c);
-/* It is answered; to serve it took ns, to find nothing session->spent_ns. */
+/* The command is answered. Serving it took ns, and finding nothing took session->spent_ns. */
 void waited_end(struct engine *e, const struct session *s, const struct waited *w, uint64_t ns);
 void waited_free(struct waited *w);
 

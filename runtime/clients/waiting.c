@@ -1,7 +1,6 @@
-/* waiting.c - clients that wait for data (see waiting.h).
+/* waiting.c - blocks and unblocks this worker's clients (see waiting.h).
  *
- * Here are the client's side and its worker's. What other processes see of a wait is in
- * watch/wait.h.
+ * watch/wait.h has what other processes see of a wait.
  */
 #include "runtime/clients/waiting.h"
 
@@ -37,10 +36,9 @@ struct waiting {
     uint32_t cell;
     bool is_resumed; /* it began to wait with an earlier worker */
     int64_t start_ns, timeout_ms;
-    int64_t look_ms,
-        every_ms; /* until the next look at its keys, and from one to the next; 0: none */
+    int64_t look_ms, every_ms; /* until the next check of its keys, and between checks; 0: none */
     struct waited *request;
-    waiting_reply_fn *reply; /* when the time is over; NULL: null */
+    waiting_reply_fn *reply; /* replies at the timeout; NULL: a null reply */
     struct buf pins;         /* each a struct pin, and then its bytes */
 };
 
@@ -53,7 +51,7 @@ struct pin {
 
 /* A cell that no client of this worker has; WAIT_MOST: none. */
 static unsigned
-free_cell(struct engine *e)
+find_free_cell(struct engine *e)
 {
     struct exec_state *x = &e->exec;
     if (!x->waiters && shm_back(e->region, wait_cell(e, e->slot, 0), WAIT_MOST * sizeof(uint64_t)))
@@ -67,15 +65,15 @@ free_cell(struct engine *e)
 }
 
 static void
-refuse(struct cmd *c)
+refuse_to_block(struct cmd *c)
 {
     cmd_error(c, "ERR cannot block: this worker has too many blocked clients or is out of memory");
 }
 
 /* Others can serve the client from the commit on, before its worker has saved the wait. A successor
- * then needs the wait's name to tell whose reply it finds in the mailbox. */
+ * then needs the wait's name to know whose reply it finds in the mailbox. */
 static void
-announce(const struct cmd *c)
+save_wait_name(const struct cmd *c)
 {
     const struct conn_mark *m = &conn_mark;
     if (m->out != c->out->buf)
@@ -87,7 +85,7 @@ announce(const struct cmd *c)
     SHM_POINT();
 }
 
-/* If this is the request with which the client waited when its last worker ended, that wait goes on. */
+/* If the client was blocked on this request when its last worker ended, that wait continues. */
 static void
 set_start(const struct cmd *c, struct waiting *w)
 {
@@ -117,16 +115,16 @@ waiting_begin(struct cmd *c, int64_t timeout_ms)
     }
     if (c->nkeys > 0 && exec_offload_back(c))
         return true;
-    if (!c->tx->active && c->nkeys > 0) { /* to leave word of it takes a transaction */
+    if (!c->tx->active && c->nkeys > 0) { /* writing observers needs a transaction */
         c->changes_after_all = true;
         return true;
     }
-    unsigned cell = free_cell(c->engine);
+    unsigned cell = find_free_cell(c->engine);
     struct waiting *w = cell < WAIT_MOST ? calloc(1, sizeof *w) : NULL;
     struct waited *request = w ? waited_begin(c) : NULL;
     if (!request) {
         free(w);
-        refuse(c);
+        refuse_to_block(c);
         return true;
     }
     *w = (struct waiting){
@@ -137,7 +135,7 @@ waiting_begin(struct cmd *c, int64_t timeout_ms)
     s->waiting = w;
     s->flags |= SESSION_WAITS;
     set_start(c, w);
-    announce(c);
+    save_wait_name(c);
     return true;
 }
 
@@ -147,9 +145,9 @@ waiting_ends_with(struct session *s, waiting_reply_fn *reply)
     s->waiting->reply = reply;
 }
 
-/* The words as they lie in the region. */
+/* Writes the command in the form that an observer stores. */
 static void
-put_words(struct buf *b, const struct cmd_words *words, int resp)
+put_observer_command(struct buf *b, const struct cmd_words *words, int resp)
 {
     const struct wait_what head = {.argc = (uint32_t)words->n, .resp = (uint32_t)resp};
     buf_append(b, &head, sizeof head);
@@ -167,9 +165,10 @@ wipes_of(const struct engine *e)
     return part_shared(e->control, PART_waiting);
 }
 
-/* Moves the new observer of a resumed wait to its old place in the key's queue. A worker resumes its
- * clients in order, so the search starts at the one before: else the time would grow with the square
- * of their number. That observer stays where it is as long as its wait lasts and nothing is wiped. */
+/* Moves the new observer of a resumed wait to its old place in the key's queue. A worker resumes
+ * its clients in order, so the search starts at the one before: else the time would grow with the
+ * square of their number. That observer stays where it is as long as its wait lasts and nothing is
+ * wiped. */
 static void
 restore_place(struct engine *e, const struct waiting *w, const struct observed_key *key)
 {
@@ -206,7 +205,7 @@ waiting_for(struct cmd *c, unsigned k, enum shm_type type, const char *format, .
     cmd_words(&words, format, ap);
     va_end(ap);
     buf_init(&what);
-    put_words(&what, &words, c->session->resp);
+    put_observer_command(&what, &words, c->session->resp);
     buf_append(&what, &w->start_ns, sizeof w->start_ns);
     const struct observed_key key = {.position = c->keys[k].position, .db = c->db};
     bool for_group = type == SHM_TYPE_STREAM && (c->row->flags & CMD_WRITE); /* XREADGROUP */
@@ -257,14 +256,14 @@ waiting_write_request(
     xassert(at == pins->len);
 }
 
-/* ---- looking again ----------------------------------------------------------------------------- */
+/* ---- looking again --------------------------------------------------------------------------- */
 
 #define LOOK_LEAST_MS 10
 #define LOOK_MOST_MS 1000
 #define LOOK_PATIENCE_US 1000u /* for each lock; the next look comes anyway */
 
 static int64_t
-look_in(int64_t ms)
+clamp_look_ms(int64_t ms)
 {
     return ms < LOOK_LEAST_MS ? LOOK_LEAST_MS : ms > LOOK_MOST_MS ? LOOK_MOST_MS : ms;
 }
@@ -273,7 +272,7 @@ void
 waiting_looks_again(struct cmd *c, int64_t first_ms, int64_t every_ms)
 {
     struct waiting *w = c->session->waiting;
-    int64_t every = look_in(every_ms), first = first_ms < 0 ? every : first_ms + 1;
+    int64_t every = clamp_look_ms(every_ms), first = first_ms < 0 ? every : first_ms + 1;
     if (!w || !c->tx->active)
         return;
     w->every_ms = w->every_ms && w->every_ms < every ? w->every_ms : every;
@@ -286,8 +285,8 @@ waiting_next_look_ms(const struct session *s)
     return s->waiting ? s->waiting->look_ms : 0;
 }
 
-/* The client's command runs again. Others look for themselves: if each ran the commands of all, the
- * work would grow with the square of their number. */
+/* Runs only this client's command again. If each client ran the commands of all, the work would
+ * grow with the square of their number. */
 void
 waiting_look(struct engine *e, struct session *s)
 {
@@ -311,11 +310,11 @@ waiting_look(struct engine *e, struct session *s)
     own_write_commit(&c);
 }
 
-/* ---- the end, at the client's worker ------------------------------------------------------------ */
+/* ---- the end, at the client's worker --------------------------------------------------------- */
 
-/* Frees the cell; from now on nobody takes the client for waiting. */
+/* Frees the cell, so that no writer serves the client any more. */
 static struct observing *
-forget(struct engine *e, struct session *s)
+free_wait(struct engine *e, struct session *s)
 {
     struct waiting *w = s->waiting;
     struct observing *keys = w->keys;
@@ -331,16 +330,16 @@ forget(struct engine *e, struct session *s)
 
 /* The transaction was undone: the client does not wait. */
 static void
-undone(struct cmd *c)
+on_transaction_undone(struct cmd *c)
 {
     if (c->session && c->session->waiting)
-        free(forget(c->engine, c->session));
+        free(free_wait(c->engine, c->session));
 }
 
-/* Is the client still nobody's? Then it is this worker's: who serves holds the lock from his look
- * at the cell to the end of his transaction. */
+/* Claims the wait for this worker, unless a writer has served it. A writer holds the lock from
+ * reading the cell to the end of its transaction. */
 static bool
-claim(struct engine *e, const struct waiting *w)
+claim_wait(struct engine *e, const struct waiting *w)
 {
     volatile uint64_t *cell = wait_cell(e, e->slot, w->cell);
     channels_lock(e);
@@ -353,7 +352,7 @@ claim(struct engine *e, const struct waiting *w)
 
 /* The client gets what it waited for; an error counts as one of its command. */
 static void
-answer(struct engine *e, struct session *s, const char *reply, size_t n)
+resume_with_reply(struct engine *e, struct session *s, const char *reply, size_t n)
 {
     if (n > 0 && reply[0] == '-') {
         stats_error(e, reply + 1, n - 1, false);
@@ -363,14 +362,14 @@ answer(struct engine *e, struct session *s, const char *reply, size_t n)
     e->hooks.resume(e->hooks.arg, s, reply, n);
 }
 
-/* The wait is over and brought nothing. */
+/* Ends the wait without data. */
 static void
 end_unserved(struct engine *e, struct session *s, const char *error)
 {
     struct buf b;
     struct resp_out out = {.buf = &b, .version = s->resp};
     waiting_reply_fn *reply = s->waiting->reply;
-    struct observing *keys = forget(e, s);
+    struct observing *keys = free_wait(e, s);
     buf_init(&b);
     if (error)
         resp_out_error(&out, error);
@@ -379,14 +378,14 @@ end_unserved(struct engine *e, struct session *s, const char *error)
     else
         resp_out_null_array(&out);
     observing_end(e, keys);
-    answer(e, s, buf_head(&b), buf_pending(&b));
+    resume_with_reply(e, s, buf_head(&b), buf_pending(&b));
     buf_destroy(&b);
 }
 
 bool
 waiting_time_out(struct engine *e, struct session *s)
 {
-    if (!claim(e, s->waiting))
+    if (!claim_wait(e, s->waiting))
         return false;
     end_unserved(e, s, NULL);
     return true;
@@ -397,7 +396,8 @@ waiting_close_all(struct engine *e, const char *error)
 {
     for (unsigned i = 0; e->exec.waiters && i < WAIT_MOST; i++) {
         struct session *s = e->exec.waiters[i];
-        if (!s || !claim(e, s->waiting)) /* the reply of one that is served now is on its way */
+        if (!s ||
+            !claim_wait(e, s->waiting)) /* the reply of one that is served now is on its way */
             continue;
         s->flags |= SESSION_CLOSE_AFTER_REPLY;
         end_unserved(e, s, error);
@@ -412,7 +412,7 @@ waiting_judge(struct engine *e, waiting_judge_fn *fn)
         struct session *s = e->exec.waiters[i];
         const struct observing *keys = s ? s->waiting->keys : NULL;
         if (keys && keys->count > 0 && fn(e, s, keys->key[0].position, error) &&
-            claim(e, s->waiting))
+            claim_wait(e, s->waiting))
             end_unserved(e, s, error);
     }
 }
@@ -439,12 +439,12 @@ waiting_leave(struct engine *e, struct session *s)
 {
     if (!s->waiting)
         return;
-    claim(e, s->waiting); /* if it was served, the answer finds nobody, as one under way would */
-    observing_end(e, forget(e, s));
+    claim_wait(e, s->waiting); /* if it was served, the mail finds no client */
+    observing_end(e, free_wait(e, s));
 }
 
-/* It takes no lock, because the caller may be in a transaction. Who serves the client at this
- * moment does so in vain: its worker puts back what was taken. */
+/* It takes no lock, because the caller may be in a transaction. If a writer serves the client at
+ * this moment, the client's worker puts the data back. */
 void
 waiting_kill(struct engine *e, unsigned worker, uint64_t wait)
 {
@@ -473,7 +473,7 @@ waiting_name(const struct session *s)
     return s->waiting ? wait_name(s->waiting->number, s->waiting->cell) : 0;
 }
 
-/* It was there when it was served, but this worker may have been busy since. */
+/* The client was connected when it was served, but this worker may have been busy since. */
 bool
 waiting_has_gone(const struct session *s)
 {
@@ -489,9 +489,9 @@ waiting_letter(const char *bytes, bool *comes_back)
     return wait_name(head.number, head.cell);
 }
 
-/* The client that this letter is for; NULL: it has left. */
+/* The client that this message is for; NULL: it has left. */
 static struct session *
-receiver(const struct engine *e, const struct wait_letter *head)
+receiver_of(const struct engine *e, const struct wait_letter *head)
 {
     struct session *s = e->exec.waiters ? e->exec.waiters[head->cell] : NULL;
     return s && s->waiting->number == head->number ? s : NULL;
@@ -500,7 +500,7 @@ receiver(const struct engine *e, const struct wait_letter *head)
 static bool
 has_left(const struct engine *e, const struct wait_letter *head)
 {
-    const struct session *s = receiver(e, head);
+    const struct session *s = receiver_of(e, head);
     return !s || (!head->unblocked && waiting_has_gone(s));
 }
 
@@ -522,11 +522,11 @@ waiting_take_back(struct engine *e, const char *bytes, size_t len, uint64_t plac
 }
 
 static void
-deliver(struct engine *e, const char *bytes, size_t len, bool gone)
+deliver_reply(struct engine *e, const char *bytes, size_t len, bool gone)
 {
     struct wait_letter head;
     memcpy(&head, bytes, sizeof head);
-    struct session *s = receiver(e, &head);
+    struct session *s = receiver_of(e, &head);
     if (gone)
         waiting_take_back(e, bytes, len, 0);
     if (!s)
@@ -540,14 +540,14 @@ deliver(struct engine *e, const char *bytes, size_t len, bool gone)
         end_unserved(e, s, head.unblocked == WAIT_UNBLOCKED_TIMEOUT ? NULL : error);
         return;
     }
-    observing_end(e, forget(e, s));
+    observing_end(e, free_wait(e, s));
     if (gone) {
-        s->end = SESSION_END_TOLD; /* by itself, or by CLIENT KILL: the log has no line for that */
+        s->end = SESSION_END_TOLD; /* it left or was killed: the log has no line for that */
         s->flags |= SESSION_CLOSE_NOW;
     }
     s->popped = gone ? CMD_POPPED_NOTHING : (uint8_t)head.popped;
     s->popped_db = head.db;
-    answer(e, s, bytes + sizeof head, gone ? 0 : len - sizeof head);
+    resume_with_reply(e, s, bytes + sizeof head, gone ? 0 : len - sizeof head);
 }
 
 bool
@@ -557,7 +557,7 @@ waiting_deliver_if_there(struct engine *e, const char *bytes, size_t len)
     memcpy(&head, bytes, sizeof head);
     if (has_left(e, &head))
         return false;
-    deliver(e, bytes, len, false);
+    deliver_reply(e, bytes, len, false);
     return true;
 }
 
@@ -565,14 +565,14 @@ void
 waiting_deliver(struct engine *e, const char *bytes, size_t len)
 {
     if (!waiting_deliver_if_there(e, bytes, len))
-        deliver(e, bytes, len, true);
+        deliver_reply(e, bytes, len, true);
 }
 
 void
 waiting_inherit(struct engine *e)
 {
     e->exec.observers = (uint64_t)(e->tx.generation & 0xffff)
-        << 32; /* no wait bears a number of his, whose sockets may close later */
+        << 32; /* unlike the predecessor's, whose sockets may close later */
     channels_lock(e);
     shm_back_clear(e->region, wait_cell(e, e->slot, 0), WAIT_MOST * sizeof(uint64_t));
     channels_unlock(e);
@@ -600,7 +600,7 @@ const struct part part_waiting = {.name = "waiting",
     .each = WAIT_MOST * sizeof(uint64_t),
     .each_later = {0, WAIT_MOST * sizeof(uint64_t)},
     .inherit = waiting_inherit,
-    .undone = undone,
+    .undone = on_transaction_undone,
     .db_flushed = db_flushed,
     .dbs_swapped = dbs_swapped};
 

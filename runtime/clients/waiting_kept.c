@@ -1,6 +1,8 @@
-/* waiting_kept.c - records of waiting clients, copied and put back (see waiting_kept.h).
+/* waiting_kept.c - copies the observers of blocked clients, and puts them back (see
+ * waiting_kept.h).
  *
- * A copy is the record itself, whose links mean nothing then, and behind it the bytes that it waits with, padded to 8.
+ * A copy is the observer itself, whose links are meaningless there, followed by its command, padded
+ * to 8.
  */
 #include "runtime/clients/waiting_kept.h"
 
@@ -26,7 +28,7 @@ padded(uint64_t len)
 }
 
 static void
-keep_one(const struct shm_region *r, const struct shm_observer_sh *o, struct buf *kept)
+copy_observer(const struct shm_region *r, const struct shm_observer_sh *o, struct buf *kept)
 {
     if (!buf_reserve(kept, sizeof *o + padded(o->what.len)))
         return;
@@ -42,17 +44,17 @@ waiting_keep(const struct engine *e, struct buf *kept)
         const struct shm_observer_sh *o = NULL;
         while ((o = shm_observe_next_of_all(e->region, shard, o)))
             if (o->kind == SHM_OBSERVER_WAITS && shm_observe_lives(e->region, o))
-                keep_one(e->region, o, kept);
+                copy_observer(e->region, o, kept);
     }
 }
 
-/* ---- some at a time ------------------------------------------------------------------------------------------------------ */
+/* ---- some at a time -------------------------------------------------------------------------- */
 
-/* Does something with what begins at `at`, and returns where the next begins. */
+/* Handles the item at `at`, and returns where the next begins. */
 typedef size_t step(struct cmd *c, const struct buf *kept, size_t at);
 
 static size_t
-put_one(struct cmd *c, const struct buf *kept, size_t at)
+restore_observer(struct cmd *c, const struct buf *kept, size_t at)
 {
     const struct shm_observer_sh *o = (const void *)(kept->data + at);
     shm_observe_add(c->tx, shm_region_shard(c->engine->region, o->position), o,
@@ -61,14 +63,15 @@ put_one(struct cmd *c, const struct buf *kept, size_t at)
 }
 
 static size_t
-serve_one(struct cmd *c, const struct buf *kept, size_t at)
+serve_observer(struct cmd *c, const struct buf *kept, size_t at)
 {
     const struct shm_observer_sh *o = (const void *)(kept->data + at);
     serve_note(c->engine, shm_region_shard(c->engine->region, o->position), o->db, o->position);
     return at + sizeof *o + padded(o->what.len);
 }
 
-/* May the worker's cells be looked at, and is it worth it? They have no memory before a client waits. */
+/* Has the worker blocked clients, and can its cells be read? They have no memory before a client
+ * waits. */
 static bool
 has_waiting(const struct engine *e, unsigned worker)
 {
@@ -79,7 +82,7 @@ has_waiting(const struct engine *e, unsigned worker)
 
 /* Here `at` counts cells of all workers. */
 static size_t
-end_one(struct cmd *c, const struct buf *kept, size_t at)
+unblock_cell(struct cmd *c, const struct buf *kept, size_t at)
 {
     unsigned worker = (unsigned)(at / WAIT_MOST), cell = at % WAIT_MOST;
     (void)kept;
@@ -91,9 +94,9 @@ end_one(struct cmd *c, const struct buf *kept, size_t at)
     return at + 1;
 }
 
-/* Some steps in one transaction. Returns where the next begins; `at`: it was undone. */
+/* Returns where the next step begins, or `at` if the transaction was undone. */
 static size_t
-do_some(struct engine *e, const struct buf *kept, size_t at, size_t end, step *one)
+run_steps_in_transaction(struct engine *e, const struct buf *kept, size_t at, size_t end, step *one)
 {
     struct cmd c;
     size_t next = at;
@@ -105,12 +108,12 @@ do_some(struct engine *e, const struct buf *kept, size_t at, size_t end, step *o
 }
 
 static bool
-do_all(struct engine *e, const struct buf *kept, size_t end, step *one)
+run_all_steps(struct engine *e, const struct buf *kept, size_t end, step *one)
 {
     const struct timespec pause = {.tv_nsec = 1000000};
     unsigned tries = 0;
     for (size_t at = 0, next; at < end && tries < TRIES_MOST; at = next) {
-        next = do_some(e, kept, at, end, one);
+        next = run_steps_in_transaction(e, kept, at, end, one);
         tries = next > at ? 0 : tries + 1;
         if (next == at)
             nanosleep(&pause, NULL);
@@ -121,12 +124,12 @@ do_all(struct engine *e, const struct buf *kept, size_t end, step *one)
 bool
 waiting_restore(struct engine *e, const struct buf *kept, bool wiped)
 {
-    return !buf_failed(kept) && (!wiped || do_all(e, kept, kept->len, put_one)) &&
-        do_all(e, kept, kept->len, serve_one);
+    return !buf_failed(kept) && (!wiped || run_all_steps(e, kept, kept->len, restore_observer)) &&
+        run_all_steps(e, kept, kept->len, serve_observer);
 }
 
 void
 waiting_end_all(struct engine *e)
 {
-    do_all(e, NULL, (size_t)e->control->workers * WAIT_MOST, end_one);
+    run_all_steps(e, NULL, (size_t)e->control->workers * WAIT_MOST, unblock_cell);
 }

@@ -25,17 +25,17 @@ const struct part part_watch = {.name = "watch",
     .session_end = watch_end};
 
 static unsigned
-watched(const struct session *s)
+watched_count(const struct session *s)
 {
     return s->watch ? s->watch->count : 0;
 }
 
-/* Counts the keys that the client watches now, and had watched before. */
+/* Updates the statistics; `before` is the client's earlier number of keys. */
 static void
 count_keys(struct engine *e, const struct session *s, unsigned before)
 {
     struct control_slot_sh *own = &e->control->slot[e->slot];
-    unsigned now = watched(s);
+    unsigned now = watched_count(s);
     if (now == before)
         return;
     control_gauge_add(&own->watched_keys, (int64_t)now - before);
@@ -44,7 +44,7 @@ count_keys(struct engine *e, const struct session *s, unsigned before)
 
 /* ---- WATCH ------------------------------------------------------------------------------ */
 
-/* The command may come again, and then finds some of its keys here without their observers. */
+/* The command may run again, and then finds some of its keys listed without their observers. */
 static bool
 watch_key(struct cmd *c, const struct cmd_key *k, uint32_t lasts)
 {
@@ -75,9 +75,9 @@ cmd_watch(struct cmd *c)
     }
     /* A saved list must never lack a key: it is written again, or left out once it is too long. */
     conn_mark.changed = conn_mark.renamed = true;
-    unsigned i = 0, before = watched(c->session);
+    unsigned i = 0, before = watched_count(c->session);
     const uint64_t request = c->session->record ? c->session->record->commands : 0;
-    if (c->session->watch && c->session->watch->request != request) /* else it comes again */
+    if (c->session->watch && c->session->watch->request != request) /* else it is running again */
         c->session->watch->observed = before;
     const uint32_t lasts = before + c->nkeys <= WATCH_LASTING_MAX ? SHM_OBSERVER_LASTS : 0;
     while (i < c->nkeys && watch_key(c, &c->keys[i], lasts))
@@ -101,7 +101,7 @@ bool
 watch_lost(struct engine *e, struct session *s)
 {
     static const struct observed_key unobserved;
-    unsigned before = watched(s);
+    unsigned before = watched_count(s);
     bool ok = observing_make_room(e, &s->watch, SHM_OBSERVER_WATCHES) &&
         observing_note(s->watch, &unobserved);
     count_keys(e, s, before);
@@ -120,7 +120,7 @@ watch_was_changed(struct cmd *c)
         const struct observed_key *k = &w->key[i];
         const struct shm_observer_sh *o = observing_find(e, w, k);
         unsigned shard = shm_region_shard(e->region, k->position);
-        changed = !o || /* it was swept, or the data were loaded anew */
+        changed = !o || /* it was swept, or the data were reloaded */
             (o->state & WATCH_CHANGED) ||
             ((o->state & WATCH_EXISTS) &&
                 watch_mark_state(c, shard, k->db, k->position) == WATCH_STALE);
@@ -132,7 +132,7 @@ watch_was_changed(struct cmd *c)
 void
 watch_done(struct engine *e, struct session *s)
 {
-    unsigned before = watched(s);
+    unsigned before = watched_count(s);
     observing_free(s->watch);
     s->watch = NULL;
     count_keys(e, s, before);
@@ -142,7 +142,7 @@ void
 watch_end(struct engine *e, struct session *s)
 {
     struct observing *w = s->watch;
-    unsigned before = watched(s);
+    unsigned before = watched_count(s);
     s->watch = NULL;
     count_keys(e, s, before);
     observing_end(e, w);

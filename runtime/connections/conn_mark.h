@@ -1,7 +1,7 @@
-/* conn_mark.h - the request that runs now, as far as another worker may have to know: the commit of its
- * command notes it (exec/exec_way.c), in the terms of conn_table.h.
+/* conn_mark.h - describes the running request, so that its commit can note it for a successor
+ * (exec/exec_way.c). conn_table.h explains the positions.
  *
- * There is one of the process, as there is one table of connections. Private memory. Process: workers.
+ * Each process has one, as it has one connection table. Private memory. Process: workers.
  */
 #ifndef KVSTASH_SERVER_CONN_MARK_H
 #define KVSTASH_SERVER_CONN_MARK_H
@@ -14,16 +14,16 @@ struct conn_sh;
 struct resp_arg;
 
 struct conn_mark {
-    const struct buf *out; /* its connection's replies; NULL: nobody could go on with that */
+    const struct buf *out; /* its connection's replies; NULL: no successor could continue it */
     struct conn_sh *conn;
     uint32_t fd;
     uint32_t done;                   /* where the request ends */
     uint32_t base;                   /* position of the first byte in `out` */
-    unsigned note;                   /* which of the journal's two was written last */
-    bool quiet;                      /* CLIENT REPLY: what the command says is taken back */
+    unsigned note;                   /* which of the journal's two notes was written last */
+    bool quiet;                      /* CLIENT REPLY: the reply will be discarded */
     bool changed;                    /* it may have changed the session, */
-    bool renamed;                    /* or what CLIENT LIST shows of it in words; */
-    const struct resp_arg *listened; /* or to what it listens, as these words say; NULL: not */
+    bool renamed;                    /* or the session's saved text, */
+    const struct resp_arg *listened; /* or its subscriptions, by these arguments; or NULL */
 };
 extern struct conn_mark conn_mark;
 

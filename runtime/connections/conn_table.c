@@ -1,4 +1,6 @@
-/* conn_table.c - see conn_table.h. */
+/* conn_table.c - lays out the connection table, and changes the owners of its records (see
+ * conn_table.h).
+ */
 #include "runtime/connections/conn_table.h"
 
 #include <errno.h>
@@ -19,7 +21,7 @@ _Static_assert(SHM_SLOTS_MAX < 256, "a slot's number fits into an owner word");
 
 static struct {
     struct conn_table_sh *head; /* NULL: there is no table */
-    struct conn_table_sh *seen; /* the same, and it stays in a process that has left and looks on */
+    struct conn_table_sh *seen; /* the same, but it stays after conn_table_leave */
     struct conn_sh *conn;
     struct conn_session_sh *session;
     struct conn_tls_sh *tls; /* NULL: only workers have it */
@@ -29,7 +31,7 @@ static struct {
 
 struct conn_mark conn_mark;
 
-/* ---- where things lie: head, records, sessions, pieces by worker, what TLS needs, a note, transits, spills */
+/* ---- layout: head, records, sessions, shared buffers, TLS, a note, transits, spills ---- */
 
 static size_t
 to_page(size_t n)
@@ -49,7 +51,7 @@ pieces_at(size_t conns)
     return sessions_at(conns) + to_page(2 * conns * sizeof *table.session);
 }
 
-/* Behind the pieces of as many workers as there can be. */
+/* It follows the shared buffers of all possible workers. */
 static size_t
 tls_at(size_t conns)
 {
@@ -112,12 +114,13 @@ map_part(int file, size_t at, size_t n)
     if (p == MAP_FAILED)
         return NULL;
     madvise(p, n, MADV_DONTDUMP);
-    madvise(p, n, MADV_NOHUGEPAGE); /* with shmem_enabled=always, each piece would take 2 MiB */
+    madvise(p, n, MADV_NOHUGEPAGE); /* with shmem_enabled=always, each buffer would take 2 MiB */
     return p;
 }
 
-/* Pieces and TLS records are only ever mapped, so they must begin at a page of this machine. Pieces
- * move up to one, and TLS records down. Both use the room of the last slot, which no worker has. */
+/* Shared buffers and TLS records are only ever mapped, so they must begin at a page of this
+ * machine. The buffers move up to one, and the TLS records down. Both use the room of the last
+ * slot, which no worker has. */
 static void *
 map_for_worker(size_t at, size_t n)
 {
@@ -128,7 +131,7 @@ map_for_worker(size_t at, size_t n)
 }
 
 static bool
-map(int file, size_t conns)
+map_table(int file, size_t conns)
 {
     void *p = map_part(file, 0, pieces_at(conns));
     if (!p)
@@ -145,7 +148,7 @@ conn_table_make(unsigned conns, unsigned workers)
 {
     conns = aligning_conns(conns);
     int file = memfd_create("kvstash-connections", MFD_CLOEXEC);
-    if (file < 0 || ftruncate(file, (off_t)end_at(conns)) != 0 || !map(file, conns)) {
+    if (file < 0 || ftruncate(file, (off_t)end_at(conns)) != 0 || !map_table(file, conns)) {
         if (file >= 0)
             close(file);
         return false;
@@ -180,7 +183,7 @@ conn_table_attach(int file)
 {
     struct conn_table_sh head;
     return read_head(file, &head) && ftruncate(file, (off_t)end_at(head.conns)) == 0 &&
-        map(file, head.conns);
+        map_table(file, head.conns);
 }
 
 unsigned
@@ -201,7 +204,7 @@ conn_table_file(void)
     return table.file;
 }
 
-/* Where there is no memory for it, connections over TLS end with this worker. */
+/* If this fails, TLS connections end with this worker. */
 static void
 map_tls(void)
 {
@@ -292,7 +295,8 @@ conn_table_wipe(int fd)
     struct conn_tls_sh *t = conn_table_tls(fd);
     if (!t)
         return;
-    atomic_store_explicit(&t->suite, 0, memory_order_release); /* first: half of a key is none */
+    /* First: a half-wiped key is invalid. */
+    atomic_store_explicit(&t->suite, 0, memory_order_release);
     SHM_POINT();
     OPENSSL_cleanse(t->way_in, sizeof t->way_in);
     OPENSSL_cleanse(t->way_out, sizeof t->way_out);
@@ -333,7 +337,7 @@ conn_table_highest(void)
     return table.seen ? (int)atomic_load(&table.seen->highest) : 0;
 }
 
-/* ---- owners -------------------------------------------------------------------------------------- */
+/* ---- owners ---------------------------------------------------------------------------------- */
 
 static uint32_t
 owner_word(enum conn_state state, unsigned to, uint32_t tls)
@@ -357,7 +361,7 @@ set_owner(int fd, enum conn_state state, uint32_t tls)
     struct conn_sh *c = conn_table_at(fd);
     if (!c)
         return false;
-    raise_highest((uint32_t)fd); /* before: who looks for its own looks up to there */
+    raise_highest((uint32_t)fd); /* first: a successor searches only up to there */
     atomic_store_explicit(&c->owner, owner_word(state, 0, tls), memory_order_release);
     return true;
 }
@@ -371,8 +375,8 @@ conn_table_accept(int listener, struct sockaddr_storage *peer, socklen_t *len, b
     struct conn_slot_sh *own = &table.head->slot[table.slot];
     _Atomic uint32_t *accepts = &own->accepts;
     uint32_t before = atomic_load_explicit(accepts, memory_order_relaxed);
-    /* release: the second store comes behind the record's; a system call lies between the first and
-     * what it tells of. Pairs with worker/strays.c */
+    /* Release: the second store follows the record's. A system call lies between the first store
+     * and the accept that it announces. Pairs with worker/strays.c. */
     atomic_store_explicit(
         &own->kind, tls ? CONN_STRAY_TLS : CONN_STRAY_CLEAR, memory_order_relaxed);
     atomic_store_explicit(accepts, before + 1, memory_order_release);
@@ -435,12 +439,12 @@ conn_table_close(int fd)
     SHM_POINT();
     close(fd);
     SHM_POINT();
-    /* the number may be another's by now, who has said so */
+    /* Another process may have reused and recorded the number by now. */
     atomic_compare_exchange_strong(&c->owner, &own, CONN_FREE);
     SHM_POINT();
 }
 
-/* ---- to another worker ---------------------------------------------------------------------------- */
+/* ---- to another worker ----------------------------------------------------------------------- */
 
 void
 conn_table_pass(int fd, unsigned slot)
@@ -451,7 +455,7 @@ conn_table_pass(int fd, unsigned slot)
     SHM_POINT();
 }
 
-/* Whoever swaps the word first has it: the one that it goes to, or a successor of either end. */
+/* The first to swap the word owns the connection: the receiver, or a successor of either end. */
 bool
 conn_table_receive(int fd, bool *tls)
 {
@@ -515,7 +519,7 @@ conn_table_claim(int fd, bool tls)
         &c->owner, &nobody, owner_word(CONN_NEW, 0, tls ? CONN_TLS : 0));
 }
 
-/* ---- what a descriptor is -------------------------------------------------------------------------- */
+/* ---- what a descriptor is -------------------------------------------------------------------- */
 
 bool
 conn_table_is_client(int fd)

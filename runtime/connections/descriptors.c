@@ -1,4 +1,6 @@
-/* descriptors.c - see descriptors.h. Sources: clone(2), close_range(2), set_robust_list(2). */
+/* descriptors.c - forks with a shared table of descriptors, and leaves it (see descriptors.h).
+ * Sources: clone(2), close_range(2), set_robust_list(2).
+ */
 #include "runtime/connections/descriptors.h"
 
 #include <dlfcn.h>
@@ -35,7 +37,7 @@ static bool shared;
 
 /* How many descriptors there can be. */
 static unsigned
-most(void)
+descriptor_limit(void)
 {
     struct rlimit l;
     return getrlimit(RLIMIT_NOFILE, &l) != 0 || l.rlim_cur > MOST ? MOST : (unsigned)l.rlim_cur;
@@ -58,7 +60,7 @@ find_thread_id(void)
 }
 
 /* The C library does not know this way to fork. It keeps the thread's number for robust locks, and
- * has told the kernel where their list is: the child needs both anew. -1: errno. */
+ * has told the kernel where their list is: the child must set both again. -1: errno. */
 static pid_t
 clone_sharing(void)
 {
@@ -79,13 +81,13 @@ clone_sharing(void)
 
 /* Filters of containers refuse one of the two calls or the other. */
 static bool
-leave(void)
+unshare_table(void)
 {
     return syscall(SYS_close_range, ~0u, ~0u, CLOSE_RANGE_UNSHARE) == 0 ||
         unshare(CLONE_FILES) == 0;
 }
 
-/* A child tries it: a filter may answer with its death. */
+/* A child tries it, because a filter may kill the caller. */
 static bool
 can_share(void)
 {
@@ -93,7 +95,7 @@ can_share(void)
     pid_t pid = clone_sharing();
     if (pid == 0) {
         prctl(PR_SET_DUMPABLE, 0);
-        _exit(leave() ? 0 : 1);
+        _exit(unshare_table() ? 0 : 1);
     }
     return pid > 0 && waitpid(pid, &status, 0) == pid && status == 0;
 }
@@ -101,9 +103,9 @@ can_share(void)
 /* A shared table that grows waits for all processors, up to 30 ms each time: so it is made large
  * while it is the master's alone. */
 static void
-make_large(void)
+grow_table(void)
 {
-    int last = fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, (int)most() - 1);
+    int last = fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, (int)descriptor_limit() - 1);
     if (last >= 0)
         close(last);
 }
@@ -115,10 +117,10 @@ descriptors_share(unsigned workers, int left)
         fallback_use(FALLBACK_SHARING_LIBRARY, "glibc %s", gnu_get_libc_version());
     } else if (!can_share()) {
         fallback_use(FALLBACK_SHARING_CALLS, "a trial has failed");
-    } else if (!conn_table_attach(left) && !conn_table_make(most(), workers)) {
+    } else if (!conn_table_attach(left) && !conn_table_make(descriptor_limit(), workers)) {
         fallback_use(FALLBACK_SHARING_TABLE, "%s", strerror(errno));
     } else {
-        make_large();
+        grow_table();
         shared = true;
     }
 }
@@ -157,7 +159,7 @@ close_sockets(int listener, bool looks_on)
         struct pollfd numbers[POLLED];
         for (int i = 0; i < POLLED; i++)
             numbers[i] = (struct pollfd){.fd = first + i};
-        /* It tells which numbers are not in use. If it fails, each one is looked at. */
+        /* poll marks the unused numbers. If it fails, the loop checks each one. */
         poll(numbers, POLLED, 0);
         for (const struct pollfd *p = numbers; p < numbers + POLLED; p++)
             if (!(p->revents & POLLNVAL) &&
@@ -181,7 +183,7 @@ descriptors_leave(int listener, bool looks_on)
 {
     if (!shared)
         return true;
-    if (!leave())
+    if (!unshare_table())
         return false;
     close_sockets(listener, looks_on);
     return true;

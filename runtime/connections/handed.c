@@ -1,7 +1,7 @@
-/* handed.c - see handed.h.
+/* handed.c - sends and receives connections over a slot's socket pair (see handed.h).
  *
- * All messages are of one size, so the bytes that wait tell how many there are: the kernel counts
- * them, whoever dies.
+ * All messages have one size, so the waiting bytes give their number. The kernel counts those,
+ * whichever process dies.
  */
 #include "runtime/connections/handed.h"
 
@@ -28,7 +28,7 @@ handed_waiting(const struct heritage *h, unsigned slot)
         : 0;
 }
 
-/* ---- by number ----------------------------------------------------------------------------------- */
+/* ---- by number ------------------------------------------------------------------------------- */
 
 static bool
 send_number(const struct heritage *h, unsigned slot, int fd)
@@ -38,9 +38,9 @@ send_number(const struct heritage *h, unsigned slot, int fd)
         (ssize_t)sizeof m;
 }
 
-/* Where that fails, a successor of the other one may have found it meanwhile. */
+/* If sending fails, the receiver's successor may have claimed the connection meanwhile. */
 static bool
-tell(const struct heritage *h, unsigned slot, int fd)
+pass_number(const struct heritage *h, unsigned slot, int fd)
 {
     conn_table_pass(fd, slot);
     return send_number(h, slot, fd) || !conn_table_keep(fd);
@@ -54,7 +54,7 @@ handed_move(const struct heritage *h, unsigned slot, int fd)
 }
 
 static int
-hear(const struct heritage *h, unsigned slot, bool *tls)
+receive_number(const struct heritage *h, unsigned slot, bool *tls)
 {
     struct message m;
     if (recv(h->handed[slot].take, &m, sizeof m, MSG_DONTWAIT) != (ssize_t)sizeof m)
@@ -65,10 +65,10 @@ hear(const struct heritage *h, unsigned slot, bool *tls)
     return -1;
 }
 
-/* ---- with the descriptor ------------------------------------------------------------------------- */
+/* ---- with the descriptor --------------------------------------------------------------------- */
 
 static bool
-give(const struct heritage *h, unsigned slot, int fd, bool tls)
+pass_descriptor(const struct heritage *h, unsigned slot, int fd, bool tls)
 {
     struct message m = {.fd = fd, .tls = tls};
     if (!fd_pass_give(h->handed[slot].give, &m, sizeof m, fd))
@@ -78,12 +78,12 @@ give(const struct heritage *h, unsigned slot, int fd, bool tls)
 }
 
 static int
-take(const struct heritage *h, unsigned slot, bool *tls)
+receive_descriptor(const struct heritage *h, unsigned slot, bool *tls)
 {
     int fd = -1;
     struct message m;
     int spare = fcntl(h->handed[slot].take, F_DUPFD_CLOEXEC,
-        0); /* without a free number for it the connection would be lost on the way */
+        0); /* Without a free descriptor number, receiving would lose the connection. */
     if (spare < 0 || close(spare) != 0 || !fd_pass_take(h->handed[slot].take, &m, sizeof m, &fd))
         return -1;
     *tls = m.tls;
@@ -92,16 +92,17 @@ take(const struct heritage *h, unsigned slot, bool *tls)
     return fd;
 }
 
-/* ---- either way --------------------------------------------------------------------------------------- */
+/* ---- either way ------------------------------------------------------------------------------ */
 
 bool
 handed_give(const struct heritage *h, unsigned slot, int fd, bool tls)
 {
-    return descriptors_are_shared() ? tell(h, slot, fd) : give(h, slot, fd, tls);
+    return descriptors_are_shared() ? pass_number(h, slot, fd) : pass_descriptor(h, slot, fd, tls);
 }
 
 int
 handed_take(const struct heritage *h, unsigned slot, bool *tls)
 {
-    return descriptors_are_shared() ? hear(h, slot, tls) : take(h, slot, tls);
+    return descriptors_are_shared() ? receive_number(h, slot, tls)
+                                    : receive_descriptor(h, slot, tls);
 }

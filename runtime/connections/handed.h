@@ -1,10 +1,10 @@
-/* handed.h - connections on their way from the process that accepted them to the worker that will
- * serve them, over a socket pair of that worker's slot.
+/* handed.h - passes a connection to the worker that will serve it, over a socket pair of that
+ * worker's slot.
  *
- * What lies in the pair is the master's, as the queues of the listeners are: a worker's death loses
- * none of it. Where processes share their descriptors (descriptors.h), a message is the connection's
- * number, and its record tells whether it is still on its way (conn_table.h); elsewhere the descriptor
- * goes with it.
+ * The pair belongs to the master, like the listeners' queues, so a worker's death loses nothing in
+ * it. If processes share their descriptors (descriptors.h), a message is the connection's number,
+ * and its record says whether it is still in transit (conn_table.h). Otherwise the message carries
+ * the descriptor.
  *
  * Process: workers, master. Locks: none.
  */
@@ -15,14 +15,14 @@
 
 #include "runtime/server/heritage.h"
 
-/* Gives a connection to a slot, and whether its client will speak TLS. False: there is no room; it is
- * the caller's as before. Otherwise it is not any more. */
+/* Passes a new connection to a slot; tls: its client will speak TLS. False: there is no room, and
+ * the caller still owns it. */
 bool handed_give(const struct heritage *h, unsigned slot, int fd, bool tls);
-/* The same for one that is served, and at rest: its record tells the rest. Only where processes share
- * their descriptors. */
+/* The same for a served connection at rest; its record has all else. It needs shared
+ * descriptors. */
 bool handed_move(const struct heritage *h, unsigned slot, int fd);
-/* A connection that was given to a slot, or moved there: then its record says that it is served. The
- * caller's; -1 with errno: EAGAIN if there is none. */
+/* Takes a connection that was passed or moved to the slot; the record of a moved one says that it
+ * is served. The caller owns it. -1: errno, which is EAGAIN if there is none. */
 int handed_take(const struct heritage *h, unsigned slot, bool *tls);
 /* How many wait there, at most. */
 unsigned handed_waiting(const struct heritage *h, unsigned slot);

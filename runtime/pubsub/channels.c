@@ -1,8 +1,8 @@
-/* channels.c - the records of channels (see channels.h).
+/* channels.c - reads and writes the records of channels (see channels.h).
  *
- * A record is an entry of a tree like a large hash's: the name is its key, its value the parts of the
- * workers, 12 bytes each. A part is overwritten where it lies; a new or an empty one makes a new
- * entry, which leaves out what dead workers had.
+ * A record is an entry of a tree like a large hash's: the name is its key, its value the parts of
+ * the workers, 12 bytes each. A part is overwritten where it lies; a new or an empty one makes a
+ * new entry, which leaves out what dead workers had.
  *
  * Process: workers, housekeeper. Locks: CHANNELS. Crash: class T. Fails: tx->want.
  */
@@ -16,8 +16,8 @@
 #include "shm/index/shm_read.h"
 #include "runtime/value/type_string.h"
 
-#define MEND_GROUPS 64u /* looked at in one step */
-#define MEND_NAMES 32u  /* told anew in one step */
+#define MEND_GROUPS 64u /* scanned in one step */
+#define MEND_NAMES 32u  /* corrected in one step */
 
 /* How many clients of a worker listen. */
 struct share {
@@ -57,7 +57,7 @@ channels_unlock(struct engine *e)
         shm_lock_drop(e->region, lock_id(e));
 }
 
-/* ---- looking ----------------------------------------------------------------------------------- */
+/* ---- reading ---- */
 
 static unsigned
 parts_of(const struct shm_entry_sh *entry)
@@ -144,7 +144,8 @@ channels_listeners(struct engine *e, enum channels_kind kind, const char *name, 
     return a.clients;
 }
 
-/* What stands there of this worker; *stale: also of predecessors whose mailbox was shut. */
+/* Returns this worker's count. *stale: the record also has a part of a predecessor whose mailbox
+ * was shut. */
 static uint32_t
 own_part(const struct engine *e, const struct shm_entry_sh *entry, bool *stale)
 {
@@ -174,7 +175,7 @@ channels_told(struct engine *e, enum channels_kind kind, const char *name, size_
     return clients;
 }
 
-/* ---- telling ----------------------------------------------------------------------------------- */
+/* ---- writing ---- */
 
 bool
 channels_enter(struct engine *e)
@@ -185,7 +186,7 @@ channels_enter(struct engine *e)
     return e->tx.want == SHM_WANT_NOTHING;
 }
 
-/* The parts that a record is to have; *own: where this worker's stands now, or the count. */
+/* Lists the parts that the record must have, and returns their number. */
 static unsigned
 plan_parts(struct engine *e, const struct shm_entry_sh *entry, uint32_t clients,
     struct share plan[SHM_SLOTS_MAX])
@@ -205,7 +206,7 @@ plan_parts(struct engine *e, const struct shm_entry_sh *entry, uint32_t clients,
 
 /* Overwrites this worker's part where it lies. False: it has none there (or tx->want). */
 static bool
-overwrite(struct engine *e, struct shm_entry_sh *entry, uint32_t clients)
+overwrite_own_part(struct engine *e, struct shm_entry_sh *entry, uint32_t clients)
 {
     for (unsigned i = 0; clients > 0 && i < parts_of(entry); i++) {
         struct share p = part_at(entry, i);
@@ -217,10 +218,10 @@ overwrite(struct engine *e, struct shm_entry_sh *entry, uint32_t clients)
     return false;
 }
 
-/* A record with a name (klen bytes, or with KEYBLOB a blob's 16) and parts; 0: tx->want. */
+/* Builds a record from a name (klen bytes, or with KEYBLOB a blob's 16) and parts; 0: tx->want. */
 static shm_off
-build(struct engine *e, unsigned flags, const char *key, size_t klen, const struct share *parts,
-    unsigned n)
+build_record(struct engine *e, unsigned flags, const char *key, size_t klen,
+    const struct share *parts, unsigned n)
 {
     size_t vlen = n * sizeof *parts;
     shm_off off = shm_tx_alloc(&e->tx, lock_id(e), shm_entry_size_for(klen, vlen, false));
@@ -232,7 +233,7 @@ build(struct engine *e, unsigned flags, const char *key, size_t klen, const stru
 }
 
 static bool
-insert(struct engine *e, const struct shm_tree *t, const char *name, size_t len,
+insert_record(struct engine *e, const struct shm_tree *t, const char *name, size_t len,
     const struct share *parts, unsigned n)
 {
     struct shm_place place;
@@ -240,17 +241,18 @@ insert(struct engine *e, const struct shm_tree *t, const char *name, size_t len,
     bool is_long = len > SHM_KEY_INLINE_MAX;
     if (is_long && !shm_blob_create(&e->tx, lock_id(e), &blob, name, len))
         return false;
-    shm_off off = is_long ? build(e, SHM_ENTRY_KEYBLOB, (const char *)&blob, sizeof blob, parts, n)
-                          : build(e, 0, name, len, parts, n);
+    shm_off off = is_long
+        ? build_record(e, SHM_ENTRY_KEYBLOB, (const char *)&blob, sizeof blob, parts, n)
+        : build_record(e, 0, name, len, parts, n);
     return off && shm_table_insert(&e->tx, t, position_of(e, name, len), off, &place);
 }
 
-/* The name goes on in the new entry. */
+/* The new entry takes over the name. */
 static bool
-replace(struct engine *e, struct shm_place *place, const struct share *parts, unsigned n)
+replace_record(struct engine *e, struct shm_place *place, const struct share *parts, unsigned n)
 {
     struct shm_entry_sh *old = place->entry;
-    shm_off off = build(e, old->flags, shm_entry_key(old), shm_entry_klen(old), parts, n);
+    shm_off off = build_record(e, old->flags, shm_entry_key(old), shm_entry_klen(old), parts, n);
     if (!off || !shm_table_replace(&e->tx, place, off))
         return false;
     shm_tx_free(&e->tx, shm_off_of(e->region, old));
@@ -258,19 +260,20 @@ replace(struct engine *e, struct shm_place *place, const struct share *parts, un
 }
 
 static bool
-tell(struct engine *e, const struct shm_tree *t, const char *name, size_t len, uint32_t clients)
+set_own_count(
+    struct engine *e, const struct shm_tree *t, const char *name, size_t len, uint32_t clients)
 {
     struct shm_place place;
     struct share parts[SHM_SLOTS_MAX];
     uint64_t position = position_of(e, name, len);
     bool found = shm_table_find(t, position, name, len, &place);
-    if (found && overwrite(e, place.entry, clients))
+    if (found && overwrite_own_part(e, place.entry, clients))
         return true;
     unsigned n = plan_parts(e, found ? place.entry : NULL, clients, parts);
     if (!found)
-        return n == 0 || insert(e, t, name, len, parts, n);
+        return n == 0 || insert_record(e, t, name, len, parts, n);
     if (n > 0)
-        return replace(e, &place, parts, n);
+        return replace_record(e, &place, parts, n);
     struct shm_entry_sh *old = place.entry;
     return shm_table_remove(&e->tx, t, position, &place) && shm_entry_free(&e->tx, lock_id(e), old);
 }
@@ -283,21 +286,21 @@ channels_tell(
     uint64_t *changes = &e->control->pattern_changes;
     if (kind == CHANNELS_PATTERNS && !shm_tx_set64(&e->tx, changes, *changes + 1))
         return false;
-    return tell(e, &t, name, len, clients);
+    return set_own_count(e, &t, name, len, clients);
 }
 
-/* ---- all of them --------------------------------------------------------------------------------- */
+/* ---- all of them ----------------------------------------------------------------------------- */
 
-struct each {
+struct record_visitor {
     struct engine *e;
     channels_fn *fn;
     void *arg;
 };
 
 static void
-visit(void *arg, uint64_t position, struct shm_place *p)
+visit_record(void *arg, uint64_t position, struct shm_place *p)
 {
-    const struct each *each = arg;
+    const struct record_visitor *each = arg;
     struct channels_audience a = {0};
     (void)position;
     channels_add_entry(each->e, p->entry, &a);
@@ -309,9 +312,9 @@ void
 channels_each(struct engine *e, enum channels_kind kind, channels_fn *fn, void *arg)
 {
     struct shm_tree t = shm_tree_of_common(e->region, kind);
-    struct each each = {e, fn, arg};
+    struct record_visitor each = {e, fn, arg};
     uint64_t cursor = 0;
-    while (shm_table_scan(&t, &cursor, visit, &each))
+    while (shm_table_scan(&t, &cursor, visit_record, &each))
         shm_region_progress(e->region);
 }
 
@@ -321,9 +324,9 @@ channels_count(struct engine *e, enum channels_kind kind)
     return *(volatile uint64_t *)&shm_tree_of_common(e->region, kind).sh->count;
 }
 
-/* ---- after a death ------------------------------------------------------------------------------- */
+/* ---- after a death --------------------------------------------------------------------------- */
 
-/* Names of which something else is told than is known. */
+/* Names whose count in the region differs from the worker's own. */
 struct mend {
     const struct engine *e;
     enum channels_kind kind;
@@ -335,7 +338,7 @@ struct mend {
 };
 
 static void
-note_wrong(void *arg, uint64_t position, struct shm_place *place)
+note_wrong_count(void *arg, uint64_t position, struct shm_place *place)
 {
     struct mend *m = arg;
     struct string_view name;
@@ -358,15 +361,15 @@ note_wrong(void *arg, uint64_t position, struct shm_place *place)
     m->len[m->n++] = name.len;
 }
 
-/* Looks at some groups of entries; moves on behind those whose names were all noted. */
+/* Scans some groups of entries, and advances past those whose wrong names were all noted. */
 static void
-find_wrong(struct engine *e, struct channels_place *at, struct mend *m)
+find_wrong_counts(struct engine *e, struct channels_place *at, struct mend *m)
 {
     struct shm_tree t = shm_tree_of_common(e->region, at->kind);
     channels_lock(e);
     for (unsigned i = 0; i < MEND_GROUPS; i++) {
         uint64_t cursor = at->cursor;
-        bool more = shm_table_scan(&t, &cursor, note_wrong, m);
+        bool more = shm_table_scan(&t, &cursor, note_wrong_count, m);
         if (m->n == MEND_NAMES || m->failed)
             break;
         *at = more ? (struct channels_place){at->kind, cursor}
@@ -378,7 +381,7 @@ find_wrong(struct engine *e, struct channels_place *at, struct mend *m)
 }
 
 static bool
-tell_right(struct engine *e, const struct mend *m)
+correct_counts(struct engine *e, const struct mend *m)
 {
     if (!shm_tx_begin(&e->tx))
         return false;
@@ -399,8 +402,8 @@ channels_mend(struct engine *e, struct channels_place *at, channels_known_fn *kn
     struct channels_place next = *at;
     if (at->kind >= CHANNELS_KINDS)
         return false;
-    find_wrong(e, &next, &m);
-    if (m.n == 0 || tell_right(e, &m))
+    find_wrong_counts(e, &next, &m);
+    if (m.n == 0 || correct_counts(e, &m))
         *at = next;
     for (unsigned i = 0; i < m.n; i++)
         free(m.name[i]);

@@ -1,7 +1,8 @@
-/* patterns.c - reading the patterns anew, and comparing (see patterns.h).
+/* patterns.c - copies the patterns, and matches channels against them (see patterns.h).
  *
- * The copy is a run of the records themselves, each padded to 8 bytes: their parts tell who listens,
- * as in the region. Names too long for a record stand behind it.
+ * The copy is a sequence of the records themselves, each padded to 8 bytes. Their parts name the
+ * subscribers' workers, as in the region. The pattern's text follows each record, because a record
+ * cannot hold a long one.
  */
 #include "runtime/pubsub/patterns.h"
 
@@ -63,9 +64,9 @@ own_patterns(struct engine *e)
     return e->patterns;
 }
 
-/* Makes the copy that of now. False: no private memory. */
+/* Brings the copy up to date. False: no private memory. */
 static bool
-refresh(struct engine *e)
+refresh_copy(struct engine *e)
 {
     struct patterns *p = own_patterns(e);
     if (!p)
@@ -76,7 +77,7 @@ refresh(struct engine *e)
     buf_clear(&p->bytes, SIZE_MAX);
     channels_lock(e);
     p->changes =
-        *changes; /* read here: a change under way may yet be undone, and its number come again */
+        *changes; /* under the lock: an uncommitted change may be undone, and its number reused */
     channels_each(e, CHANNELS_PATTERNS, copy_record, e);
     channels_unlock(e);
     p->read = !buf_failed(&p->bytes);
@@ -88,7 +89,7 @@ patterns_add_matching(
     struct engine *e, const char *channel, size_t len, struct channels_audience *a)
 {
     const struct pattern *p;
-    if (!refresh(e))
+    if (!refresh_copy(e))
         return false;
     const struct buf *b = &e->patterns->bytes;
     for (size_t at = 0; at < b->len; at += p->size) {
@@ -119,8 +120,8 @@ count_record(void *count, const struct shm_entry_sh *entry)
     ++*(uint64_t *)count;
 }
 
-/* The last listener who leaves takes the record away. A record stays without listeners only where
- * a mailbox was shut (channels.h), and a slot's owner has changed then. */
+/* The last subscriber that leaves removes the record. A record stays without subscribers only if a
+ * mailbox was shut (channels.h), and then a slot's owner has changed. */
 uint64_t
 patterns_count(struct engine *e)
 {

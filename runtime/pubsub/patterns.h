@@ -1,18 +1,19 @@
-/* patterns.h - this process's copy of the patterns that clients listen to, with who listens.
+/* patterns.h - keeps a private copy of all subscribed patterns, with their subscribers' workers.
  *
- * Each message is compared with every pattern, and most processes send far more messages than
- * patterns change: so the comparison needs no lock, and what is compared lies in private memory. A
- * word in the control page counts the changes; when it is another, the patterns are read anew, under
- * the lock CHANNELS. Who holds that lock finds the copy exact.
+ * Each message is compared with every pattern, and messages are far more frequent than changes of
+ * patterns. So the comparison uses private memory, and needs no lock. A word in the control page
+ * counts the changes; when it differs, the process reads the patterns again under the lock
+ * CHANNELS. While a process holds that lock, its copy is exact.
  *
- * Process: workers, housekeeper. Locks: CHANNELS, to read anew. Crash: private memory.
+ * Process: workers, housekeeper. Locks: CHANNELS, to read again. Crash: private memory.
  */
 #ifndef KVSTASH_SERVER_PATTERNS_H
 #define KVSTASH_SERVER_PATTERNS_H
 
 #include "runtime/pubsub/channels.h"
 
-/* Adds those with a pattern that fits a channel. False: no private memory for the copy. */
+/* Adds the subscribers of the patterns that match a channel. False: no private memory for the
+ * copy. */
 bool patterns_add_matching(
     struct engine *e, const char *channel, size_t len, struct channels_audience *a);
 /* How many patterns have listeners. It takes CHANNELS, and walks over the patterns only after a

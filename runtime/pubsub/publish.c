@@ -1,4 +1,4 @@
-/* publish.c - posting and routing messages (see publish.h).
+/* publish.c - posts and routes messages (see publish.h).
  *
  * A message is struct mail_published, the channel, the text.
  */
@@ -129,7 +129,7 @@ find_receivers(struct engine *e, unsigned kind, const char *bytes, size_t len,
         return SHM_MAIL_REFUSED;
     }
     if (head.count != PUBLISH_UNCOUNTED && a.clients != head.count &&
-        !tx->final) { /* somebody came or went meanwhile */
+        !tx->final) { /* subscribers have changed meanwhile */
         tx->want = SHM_WANT_LOCK;
         return SHM_MAIL_REFUSED;
     }

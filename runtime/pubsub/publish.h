@@ -1,18 +1,19 @@
-/* publish.h - messages on their way from who publishes to who listens.
+/* publish.h - sends a published message to the workers that have subscribers.
  *
- *   publish_count    who listens? Mostly nobody, and then that was all
- *   publish_post     hands the message to the caller's transaction: it is sent if and only if that
+ *   publish_count    counts the subscribers; usually there are none, and nothing follows
+ *   publish_post     adds the message to the caller's transaction: it is sent if and only if that
  *                    commits
- *   publish_route    at the commit, under CHANNELS: who gets it now? As many as were counted, or the
- *                    transaction is undone and run again, so the count told is always true
- *   each worker that has listeners gets one message and gives it to them (clients/published.h)
+ *   publish_route    finds the receivers at the commit, under CHANNELS. If their number has
+ *                    changed, the transaction runs again, so the count in the reply is true
  *
- * In a cluster clients may listen at any node. So the replicator gets the message, too, and sends it to
- * the other nodes (replicator/broadcast.h), which publish it to their own clients and tell nobody
- * else: every message takes one step, and nobody gets it twice.
+ * Each worker with subscribers gets one message, and delivers it to them (clients/published.h).
  *
- * Locks: CHANNELS, from the commit on, except in publish_commit_unlocked.
- * Order: that of the commits, the same for all who listen.
+ * In a cluster clients may listen at any node. So the replicator gets the message, too, and sends
+ * it to the other nodes (replicator/broadcast.h), which publish it to their own clients and do not
+ * forward it: every message takes one step, and nobody gets it twice.
+ *
+ * Locks: CHANNELS, from the commit on, except in publish_commit_unlocked. Order: that of the
+ * commits, the same for all subscribers.
  * Crash: as the transaction; see shm_mail.h.
  */
 #ifndef KVSTASH_SERVER_PUBLISH_H
@@ -47,10 +48,10 @@ publish_shared(const struct control_sh *c)
     return part_shared(c, PART_publish);
 }
 
-/* How many would get a message. */
+/* How many subscriptions match the channel. */
 uint64_t publish_count(struct engine *e, enum channels_kind kind, const char *channel, size_t clen);
-/* Needs a transaction under way. `count` is what publish_count said, and was told to the client;
- * UNCOUNTED: nobody was told. */
+/* Needs a running transaction. `count` is the result of publish_count that the reply has, or
+ * PUBLISH_UNCOUNTED if no reply has one. */
 #define PUBLISH_UNCOUNTED UINT64_MAX
 void publish_post(struct engine *e, enum channels_kind kind, uint64_t count, const char *channel,
     size_t clen, const char *message, size_t len);
