@@ -1,4 +1,4 @@
-/* acl_audit.c - see acl_audit.h. */
+/* acl_audit.c - collects audit lines during a turn, and writes them (see acl_audit.h). */
 #include "runtime/acl/acl_audit.h"
 
 #include <string.h>
@@ -18,13 +18,13 @@ const struct part part_acl_audit = {.name = "acl_audit", .turn = write_notes};
 
 #define NOTES_MAX 64u /* of one turn; more are counted */
 
-/* This process's, between two turns. */
+/* This process's unwritten lines. */
 static struct audit_line notes[NOTES_MAX];
 static unsigned noted, lost;
 
-/* s: NULL: it is no client's doing. */
+/* s: NULL if no client caused the event. */
 static struct audit_line *
-add(struct engine *e, const struct session *s, const char *event, const struct acl_rule *who)
+add_note(struct engine *e, const struct session *s, const char *event, const struct acl_rule *who)
 {
     if (!config_yes(e, PARAM_ACL_AUDIT))
         return NULL;
@@ -50,7 +50,7 @@ void
 acl_audit(struct engine *e, const struct session *s, const char *event, const struct acl_rule *who,
     const struct acl_rule *what)
 {
-    struct audit_line *n = add(e, s, event, who);
+    struct audit_line *n = add_note(e, s, event, who);
     if (n && what)
         audit_line_append(n->what, what->text, what->len);
 }
@@ -59,7 +59,7 @@ void
 acl_audit_change(struct engine *e, const struct session *s, const struct acl_rule *user,
     const struct acl_rule *rules, int count)
 {
-    struct audit_line *n = add(e, s, "changed", NULL);
+    struct audit_line *n = add_note(e, s, "changed", NULL);
     if (!n)
         return;
     audit_line_append(n->what, user->text, user->len);
@@ -71,7 +71,7 @@ void
 acl_audit_required(struct engine *e, const struct session *s, bool password)
 {
     const char *what = password ? ACL_DEFAULT ",resetpass,>(hidden)" : ACL_DEFAULT ",nopass";
-    struct audit_line *n = add(e, s, "changed", NULL);
+    struct audit_line *n = add_note(e, s, "changed", NULL);
     if (!n)
         return;
     if (!s)

@@ -1,4 +1,4 @@
-/* acl_builtin.c - see acl_builtin.h. */
+/* acl_builtin.c - draws the built-in users' logins (see acl_builtin.h). */
 #include "runtime/acl/acl_builtin.h"
 
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-/* acl_builtin.h - the users as whom the server's own programs log in.
+/* acl_builtin.h - creates the hidden users with which the server's own programs log in.
  *
  * A configuration may have no administrator whose password the server knows, and masteruser often
  * may only replicate. So these users are in no list of users, and no command or file changes them.

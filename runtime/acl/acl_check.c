@@ -1,8 +1,8 @@
-/* acl_check.c - see acl_check.h.
+/* acl_check.c - checks commands, databases, keys and channels against each selector (see
+ * acl_check.h).
  *
- * Keys are those that COMMAND GETKEYS tells, as in Redis, and also those that the command will
- * really use: a request that is odd enough to make these differ must not reach a key that nobody
- * looked at.
+ * It checks the keys that COMMAND GETKEYS reports, as Redis does, and also those that the command
+ * will really use. If an odd request makes these differ, it must not reach an unchecked key.
  */
 #include "runtime/acl/acl_check.h"
 
@@ -155,7 +155,7 @@ allows_keys(const struct acl_selector *s, struct request *r, int *arg)
 
 /* ---- channels -------------------------------------------------------------------------------- */
 
-/* A pattern must be one of those he has, letter by letter: what it fits cannot be told. */
+/* A pattern must equal one of the user's, because the channels that it will match are unknown. */
 static bool
 allows_channel(const struct acl_selector *s, const char *name, size_t len, bool pattern)
 {
@@ -183,10 +183,10 @@ allows_channels(const struct acl_selector *s, const struct request *r, int *arg)
     return true;
 }
 
-/* ---- the whole ------------------------------------------------------------------------------- */
+/* ---- whole requests ---- */
 
 static enum acl_denied
-ask(const struct acl_selector *s, struct request *r, int *arg)
+check_selector(const struct acl_selector *s, struct request *r, int *arg)
 {
     if (!allows_databases(s, r->whole, arg))
         return ACL_DENIED_DATABASE;
@@ -204,7 +204,7 @@ acl_check(const struct acl_user *u, const struct command_request *q, int *arg)
     *arg = 0;
     for (unsigned i = 0; i < u->selectors && worst; i++) {
         int at = 0;
-        enum acl_denied denied = ask(&u->selector[i], &r, &at);
+        enum acl_denied denied = check_selector(&u->selector[i], &r, &at);
         if (!denied || denied > worst || (denied == worst && at > *arg)) {
             worst = denied;
             *arg = at;
@@ -215,7 +215,7 @@ acl_check(const struct acl_user *u, const struct command_request *q, int *arg)
 }
 
 static bool
-allows_found(const struct acl_selector *s, const struct acl_keys *keys)
+allows_found_keys(const struct acl_selector *s, const struct acl_keys *keys)
 {
     if (s->flags & ACL_ALL_KEYS)
         return true;
@@ -250,8 +250,8 @@ acl_check_keys(
     bool ok = false;
     int arg;
     for (const struct acl_selector *s = u->selector; s < u->selector + u->selectors && !ok; s++)
-        ok = allows_found(s, keys) &&
-            (q->row ? ask(s, &r, &arg) == ACL_ALLOWED : allows_some_read(s, q->db));
+        ok = allows_found_keys(s, keys) &&
+            (q->row ? check_selector(s, &r, &arg) == ACL_ALLOWED : allows_some_read(s, q->db));
     forget_keys(&r);
     return ok;
 }

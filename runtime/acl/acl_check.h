@@ -1,4 +1,5 @@
-/* acl_check.h - may a user do this? Looks at nothing but the user and the request.
+/* acl_check.h - checks a request against a user's ACL rules. It reads nothing but the user and the
+ * request.
  *
  * Process: any. Locks: none.
  */
@@ -8,7 +9,7 @@
 #include "lib/acl/acl_user.h"
 #include "runtime/call/command_databases.h"
 
-/* The later ones tell more: of several selectors' answers the last counts. */
+/* Later values are more specific: of several selectors' refusals, the highest counts. */
 enum acl_denied {
     ACL_ALLOWED,
     ACL_DENIED_DATABASE,
@@ -18,7 +19,7 @@ enum acl_denied {
     ACL_DENIED_CHANNEL
 };
 
-/* *arg: the argument that is denied him, if one is; else 0. */
+/* *arg: the denied argument, or 0. */
 enum acl_denied acl_check(const struct acl_user *u, const struct command_request *q, int *arg);
 
 /* Keys that a command finds by itself: one key, or all that begin with a prefix. */
@@ -32,7 +33,7 @@ struct acl_keys {
  * q->row is NULL: that stands for any command that reads in q->db. */
 bool acl_check_keys(
     const struct acl_user *u, const struct command_request *q, const struct acl_keys *keys);
-/* May he listen to this channel, or use this pattern? */
+/* May the user subscribe to this channel, or to this pattern? */
 bool acl_check_channel(const struct acl_user *u, const char *name, size_t len, bool pattern);
 
 #endif

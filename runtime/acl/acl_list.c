@@ -1,4 +1,4 @@
-/* acl_list.c - see acl_list.h. */
+/* acl_list.c - converts between the stored users and a list (see acl_list.h). */
 #include "runtime/acl/acl_list.h"
 
 #include <openssl/crypto.h>
@@ -37,7 +37,7 @@ acl_list_make_user(const struct user_line *line)
         line->name.bytes, line->name.len, line->rules.bytes, line->rules.len);
 }
 
-/* ---- taking a list --------------------------------------------------------------------------- */
+/* ---- applying a list ---- */
 
 bool
 acl_list_set_version(struct engine *e, uint64_t version)

@@ -1,7 +1,8 @@
-/* acl_list.h - acl-replicate: the server's users as a list (lib/resp/user_list.h), and back.
+/* acl_list.h - with acl-replicate, writes the server's users as a list (lib/resp/user_list.h), and
+ * applies such lists.
  *
  * The records of acl_store.h are the users in force. With the setting they equal one version of the
- * list. README.md tells who brings a list here, and who takes it elsewhere.
+ * list. README.md shows how lists travel.
  *
  * Process: any that has an engine. Locks: CHANNELS; CONFIG to read the login. Crash: class T.
  */
@@ -35,11 +36,11 @@ struct acl_user *acl_list_make_user(const struct user_line *line);
 
 /* ---- in a transaction. False: tx->want. ---- */
 
-/* Says that the users in force are this version of the list, or none (0). */
+/* Records that the users in force are this version of the list, or none (0). */
 bool acl_list_set_version(struct engine *e, uint64_t version);
 /* Puts a checked list in force. The clients of users that stay in it stay connected. */
 bool acl_list_take(struct engine *e, struct user_text list, uint64_t version);
-/* After acl_store_enter: this change replaces the whole list, so the housekeeper is to keep the
+/* After acl_store_enter: this change replaces the whole list, so the housekeeper must keep the
  * former one in a file. */
 bool acl_list_keep_former(struct engine *e);
 

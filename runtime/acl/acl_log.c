@@ -1,4 +1,4 @@
-/* acl_log.c - see acl_log.h. */
+/* acl_log.c - adds, merges and copies the entries of ACL LOG (see acl_log.h). */
 #include "runtime/acl/acl_log.h"
 
 #include <stdlib.h>
@@ -23,23 +23,23 @@ _Static_assert(ACL_DENIED_CHANNEL < ACL_LOG_REASONS, "each is counted");
 #define ALIKE_LOOKED_AT 10 /* newest entries, as in Redis */
 
 static struct acl_log_sh *
-enter(struct engine *e)
+lock_log(struct engine *e)
 {
     struct acl_log_sh *l = acl_log_shared(e->control);
     shm_lock_take(e->region, e->slot, shm_registry_id(e->region, SHM_REG_ACL_LOG));
-    if (l->head - l->tail > ACL_LOG_MAX) /* its holder died between the two */
+    if (l->head - l->tail > ACL_LOG_MAX) /* a holder died between the two stores */
         l->tail = l->head - ACL_LOG_MAX;
     return l;
 }
 
 static void
-leave(struct engine *e)
+unlock_log(struct engine *e)
 {
     shm_lock_drop(e->region, shm_registry_id(e->region, SHM_REG_ACL_LOG));
 }
 
 static struct acl_log_entry *
-at(struct acl_log_sh *l, uint64_t number)
+log_entry_at(struct acl_log_sh *l, uint64_t number)
 {
     return &l->entry[number % ACL_LOG_MAX];
 }
@@ -47,7 +47,7 @@ at(struct acl_log_sh *l, uint64_t number)
 /* ---- adding ---------------------------------------------------------------------------------- */
 
 static uint16_t
-put(char *to, size_t room, const char *text, size_t len)
+copy_truncated(char *to, size_t room, const char *text, size_t len)
 {
     size_t n = len < room ? len : room;
     memcpy(to, text, n);
@@ -61,7 +61,7 @@ put_client(struct engine *e, struct session *s, char to[ACL_LOG_CLIENT_MAX])
     buf_init(&line);
     if (e->hooks.describe)
         e->hooks.describe(e->hooks.arg, s, &line);
-    uint16_t n = line.len > 0 ? put(to, ACL_LOG_CLIENT_MAX, line.data, line.len) : 0;
+    uint16_t n = line.len > 0 ? copy_truncated(to, ACL_LOG_CLIENT_MAX, line.data, line.len) : 0;
     buf_destroy(&line);
     return n;
 }
@@ -75,13 +75,13 @@ is_alike(const struct acl_log_entry *a, const struct acl_log_entry *b)
         memcmp(a->user, b->user, a->user_len) == 0;
 }
 
-/* An entry for the same thing gives its count to the new one. */
+/* Merges an earlier entry for the same refusal into the new one. */
 static void
-join(struct acl_log_sh *l, struct acl_log_entry *new)
+merge_with_similar(struct acl_log_sh *l, struct acl_log_entry *new)
 {
     uint64_t number = l->head;
     for (int seen = 0; number-- > l->tail && seen < ALIKE_LOOKED_AT;) {
-        struct acl_log_entry *old = at(l, number);
+        struct acl_log_entry *old = log_entry_at(l, number);
         seen += old->count > 0;
         if (!is_alike(old, new))
             continue;
@@ -96,11 +96,11 @@ join(struct acl_log_sh *l, struct acl_log_entry *new)
 }
 
 static uint64_t
-count(struct acl_log_sh *l)
+count_entries(struct acl_log_sh *l)
 {
     uint64_t n = 0;
     for (uint64_t i = l->tail; i < l->head; i++)
-        n += at(l, i)->count > 0;
+        n += log_entry_at(l, i)->count > 0;
     return n;
 }
 
@@ -113,29 +113,29 @@ acl_log_add(struct engine *e, struct session *s, unsigned reason, enum acl_conte
         .reason = (uint16_t)reason,
         .context = (uint16_t)context};
     uint64_t most = (uint64_t)config_number(e, PARAM_ACLLOG_MAX_LEN);
-    new.object_len = put(new.object, sizeof new.object, object, len);
+    new.object_len = copy_truncated(new.object, sizeof new.object, object, len);
     new.client_len = put_client(e, s, new.client);
     if (!user) {
         user = s->user ? s->user->name : ACL_DEFAULT;
         user_len = s->user ? s->user->name_len : strlen(ACL_DEFAULT);
     }
-    new.user_len = put(new.user, sizeof new.user, user, user_len);
-    struct acl_log_sh *l = enter(e);
+    new.user_len = copy_truncated(new.user, sizeof new.user, user, user_len);
+    struct acl_log_sh *l = lock_log(e);
     l->denied[reason]++;
     if (l->head == 0 && !shm_back(e->region, l->entry, sizeof l->entry)) { /* no memory for any */
-        leave(e);
+        unlock_log(e);
         return;
     }
-    join(l, &new);
+    merge_with_similar(l, &new);
     if (l->head - l->tail == ACL_LOG_MAX)
         l->tail++;
-    *at(l, l->head) = new;
+    *log_entry_at(l, l->head) = new;
     /* the entry, then the head: this process may die between them */
     atomic_signal_fence(memory_order_seq_cst);
     l->head++;
-    for (uint64_t n = count(l); n > most; l->tail++)
-        n -= at(l, l->tail)->count > 0;
-    leave(e);
+    for (uint64_t n = count_entries(l); n > most; l->tail++)
+        n -= log_entry_at(l, l->tail)->count > 0;
+    unlock_log(e);
 }
 
 uint64_t
@@ -144,14 +144,14 @@ acl_log_denied(const struct control_sh *c, unsigned reason)
     return *(const volatile uint64_t *)&acl_log_shared(c)->denied[reason];
 }
 
-/* ---- looking --------------------------------------------------------------------------------- */
+/* ---- reading ---- */
 
 void
 acl_log_reset(struct engine *e)
 {
-    struct acl_log_sh *l = enter(e);
+    struct acl_log_sh *l = lock_log(e);
     l->tail = l->head;
-    leave(e);
+    unlock_log(e);
 }
 
 struct acl_log_entry *
@@ -162,10 +162,10 @@ acl_log_copy(struct engine *e, size_t *n)
     *n = 0;
     if (!copy)
         return NULL;
-    struct acl_log_sh *l = enter(e);
+    struct acl_log_sh *l = lock_log(e);
     for (uint64_t number = l->head; number-- > l->tail && *n < most;)
-        if (at(l, number)->count > 0)
-            copy[(*n)++] = *at(l, number);
-    leave(e);
+        if (log_entry_at(l, number)->count > 0)
+            copy[(*n)++] = *log_entry_at(l, number);
+    unlock_log(e);
     return copy;
 }

@@ -1,7 +1,6 @@
-/* acl_log.h - what was refused of late for want of a right or a password: ACL LOG, one for all
- * workers.
+/* acl_log.h - keeps ACL LOG: the recent refusals of rights and passwords, for all workers.
  *
- * Entries lie in a ring in the control page. What is refused again within a minute is counted in
+ * Entries lie in a ring in the control page. A refusal that repeats within a minute is counted in
  * its entry, which becomes the newest. Long names are cut: a key may have 512 MB.
  *
  * Process: workers. Locks: registry ACL_LOG, taken here. Crash: an entry is whole before it counts.
@@ -23,10 +22,10 @@
 enum acl_context { ACL_TOPLEVEL, ACL_IN_MULTI, ACL_IN_SCRIPT };
 
 struct acl_log_entry {
-    uint64_t count;           /* 0: it became a newer one */
-    int64_t time_ms;          /* of the last time */
+    uint64_t count;           /* 0: merged into a newer entry */
+    int64_t time_ms;          /* of the last refusal */
     int64_t created_ms;       /* of the first */
-    uint64_t id;              /* ascends with the first times */
+    uint64_t id;              /* ascends with created_ms */
     uint16_t reason, context; /* enum acl_denied, enum acl_context */
     uint16_t object_len, user_len, client_len;
     char object[ACL_LOG_OBJECT_MAX]; /* the command, key, channel or database */
@@ -50,14 +49,14 @@ acl_log_shared(const struct control_sh *c)
 struct engine;
 struct session;
 
-/* user: who was denied; NULL: the session's own. */
+/* user: the denied user's name; NULL: the session's own. */
 void acl_log_add(struct engine *e, struct session *s, unsigned reason, enum acl_context context,
     const char *object, size_t len, const char *user, size_t user_len);
 void acl_log_reset(struct engine *e);
-/* How often something was denied for this reason (enum acl_denied), entered or not. */
+/* How many refusals had this reason (enum acl_denied), with or without an entry. */
 uint64_t acl_log_denied(const struct control_sh *c, unsigned reason);
-/* Copies of the newest entries, the newest first; *n at most so many, then how many there are.
- * Owned by the caller; NULL: no memory. */
+/* Copies the newest entries, newest first. *n: the most to copy, and then their number. The caller
+ * frees the array; NULL: no memory. */
 struct acl_log_entry *acl_log_copy(struct engine *e, size_t *n);
 
 #endif

@@ -1,4 +1,4 @@
-/* acl_permit.c - see acl_permit.h. */
+/* acl_permit.c - checks requests, queued commands and scripts' calls (see acl_permit.h). */
 #include "runtime/acl/acl_permit.h"
 
 #include <stdio.h>
@@ -41,9 +41,10 @@ is_piece_of_restore(
     return acl_check(s->user, &whole, &at) == ACL_ALLOWED;
 }
 
-/* The session's user is the one of its last look, and who has none yet is not limited by one. */
+/* Uses the session's user as last read. A session that has none yet is not limited. */
 static enum acl_denied
-ask(struct engine *e, struct session *s, enum acl_context context, const struct command_request *q)
+check_and_log(
+    struct engine *e, struct session *s, enum acl_context context, const struct command_request *q)
 {
     static const char *const events[] = {[ACL_DENIED_DATABASE] = "refused database",
         [ACL_DENIED_COMMAND] = "refused command",
@@ -70,7 +71,7 @@ check_login(const struct check_request *q)
     return true;
 }
 
-/* Asked unless acl_users_is_unlimited settles it. If the user is gone, the client is closed without a
+/* Runs unless acl_users_is_unlimited is true. If the user is gone, the client is closed without a
  * reply. */
 bool
 check_rights(const struct check_request *q)
@@ -93,7 +94,7 @@ bool
 acl_permit_request(struct engine *e, struct session *s, const struct command_request *q,
     char error[ACL_PERMIT_ERROR_MAX])
 {
-    enum acl_denied denied = ask(e, s, s->multi ? ACL_IN_MULTI : ACL_TOPLEVEL, q);
+    enum acl_denied denied = check_and_log(e, s, s->multi ? ACL_IN_MULTI : ACL_TOPLEVEL, q);
     if (denied == ACL_DENIED_DATABASE)
         snprintf(error, ACL_PERMIT_ERROR_MAX, "NOPERM No permissions to access database");
     else if (denied == ACL_DENIED_KEY || denied == ACL_DENIED_CHANNEL)
@@ -116,7 +117,7 @@ acl_permit_queued(struct cmd *c)
         [ACL_DENIED_CHANNEL] = "no permission to access one of the channels used as arguments"};
     const struct command_request q = request_in(
         c->engine, c->session->db, c->row, c->argc, c->argv);
-    enum acl_denied denied = ask(c->engine, c->session, ACL_IN_MULTI, &q);
+    enum acl_denied denied = check_and_log(c->engine, c->session, ACL_IN_MULTI, &q);
     if (denied)
         cmd_error(c,
             "NOPERM ACLs rules changed between the moment the transaction was accumulated and the "
@@ -139,7 +140,7 @@ acl_permit_called(struct engine *e, struct session *s, const struct command_row 
         [ACL_DENIED_CHANNEL] =
             "The user executing the script can't publish to the channel mentioned in the command"};
     const struct command_request q = request_in(e, s->db, row, argc, argv);
-    return reasons[ask(e, s, ACL_IN_SCRIPT, &q)];
+    return reasons[check_and_log(e, s, ACL_IN_SCRIPT, &q)];
 }
 
 bool

@@ -1,5 +1,6 @@
-/* acl_permit.h - may the session's user run this? Requests are refused by the checks `login` and
- * `rights` (server/check.h), which stand beside these functions.
+/* acl_permit.h - enforces the rights of a session's user, and logs refusals.
+ *
+ * acl_permit.c also has the checks `login` and `rights` (server/check.h), which refuse requests.
  *
  * Process: workers. Locks: CHANNELS, when users have changed.
  */
@@ -10,8 +11,8 @@
 #include "runtime/acl/acl_users.h"
 #include "runtime/call/command_databases.h"
 
-/* May it run this request, with the rights of its last look at its user? False: `error` has the
- * reply, and ACL LOG has an entry. */
+/* May the session run this request, by its user as last read? False: `error` has the reply, and ACL
+ * LOG has an entry. */
 #define ACL_PERMIT_ERROR_MAX 128
 bool acl_permit_request(struct engine *e, struct session *s, const struct command_request *q,
     char error[ACL_PERMIT_ERROR_MAX]);
@@ -21,7 +22,7 @@ bool acl_permit_queued(struct cmd *c);
 /* The same for a command that a script calls; NULL: it may, else the reason. */
 const char *acl_permit_called(struct engine *e, struct session *s, const struct command_row *row,
     int argc, const struct resp_arg *argv);
-/* The same, only asked (redis.acl_check_cmd). */
+/* The same, without logging (redis.acl_check_cmd). */
 bool acl_permit_tells(
     const struct cmd *script, const struct command_row *row, int argc, const struct resp_arg *argv);
 
@@ -34,7 +35,7 @@ acl_permit_is_limited(const struct session *s)
 /* The check for every command that uses keys which its arguments do not name. It neither replies
  * nor logs. */
 bool acl_permit_keys(const struct cmd *c, const struct acl_keys *keys);
-/* Tells ACL LOG and the audit that such a command was refused because of this name. */
+/* Notes in ACL LOG and the audit that such a command was refused because of this name. */
 void acl_permit_log_key(const struct cmd *c, const char *name, size_t len);
 /* May a client that tracks be told that these keys of a database have changed? */
 bool acl_permit_tracked(const struct session *s, unsigned db, const struct acl_keys *keys);

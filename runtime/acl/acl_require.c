@@ -1,4 +1,4 @@
-/* acl_require.c - see acl_require.h. */
+/* acl_require.c - sets the default user's password (see acl_require.h). */
 #include "runtime/acl/acl_require.h"
 
 #include <string.h>
@@ -12,7 +12,7 @@ acl_require_put(struct engine *e, const char *password, size_t len)
     struct acl_user *u;
     uint64_t seen;
     if (acl_store_read(e, ACL_DEFAULT, strlen(ACL_DEFAULT), &u, &seen) != ACL_FOUND) {
-        e->tx.want = SHM_WANT_HEAP; /* he cannot be removed */
+        e->tx.want = SHM_WANT_HEAP; /* this user cannot be removed */
         return false;
     }
     acl_rules_require(u, password, len);

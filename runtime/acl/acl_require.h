@@ -1,5 +1,4 @@
-/* acl_require.h - requirepass is the default user's password, whether CONFIG SET changed it or a file
- * that was read anew.
+/* acl_require.h - makes requirepass the default user's password, after CONFIG SET or a reload.
  *
  * Process: workers, housekeeper. Locks: those of acl_store.h; none may be held. Crash: class T.
  */
@@ -11,8 +10,8 @@
 
 struct engine;
 
-/* The default user has this password and no other; an empty one: he needs none. False: not now, it
- * is to be called again; the transaction's `want` says what for. */
+/* Makes this the default user's only password; with an empty one the user needs none. False: call
+ * it again later; the transaction's `want` says why. */
 bool acl_require(struct engine *e, const char *password, size_t len);
 /* The same in a transaction that has called acl_store_enter. */
 bool acl_require_put(struct engine *e, const char *password, size_t len);

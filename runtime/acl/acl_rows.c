@@ -1,4 +1,4 @@
-/* acl_rows.c - see acl_rows.h. The numbers follow the command table. */
+/* acl_rows.c - maps command rows to their ACL numbers, in the table's order (see acl_rows.h). */
 #include "runtime/acl/acl_rows.h"
 
 #include <string.h>
@@ -27,7 +27,7 @@ place_of(const struct command_row *row)
 }
 
 static void
-add(const struct command_row *row, uint64_t categories, int container)
+number_command(const struct command_row *row, uint64_t categories, int container)
 {
     unsigned place = place_of(row);
     unsigned number = acl_commands_add(row->name, categories, container);
@@ -41,16 +41,17 @@ static void
 add_row(const struct command_row *row)
 {
     const char *bar = strchr(row->name, '|');
-    add(row, command_acl(row), bar ? acl_commands_find(row->name, (size_t)(bar - row->name)) : -1);
+    number_command(
+        row, command_acl(row), bar ? acl_commands_find(row->name, (size_t)(bar - row->name)) : -1);
 }
 
-/* A rule on the command that it is like is about this one too, and categories need not name it. */
+/* A rule for the command that it is like applies to this one too, so it needs no categories. */
 static void
 add_alike(const struct command_row *row)
 {
     int like = acl_commands_find(row->like, strlen(row->like));
     xassert(like >= 0);
-    add(row, 0, like);
+    number_command(row, 0, like);
 }
 
 static void

@@ -1,4 +1,4 @@
-/* acl_rows.h - the server's commands for the rules of users (lib/acl/acl_commands.h).
+/* acl_rows.h - numbers the server's commands for ACL rules (lib/acl/acl_commands.h).
  *
  * All commands of Redis 7.0.15 have a number: the files of users name them, and which categories
  * describe a set best depends on all.

@@ -1,4 +1,4 @@
-/* acl_start.c - see acl_start.h. */
+/* acl_start.c - keeps the configuration's users in private memory (see acl_start.h). */
 #include "runtime/acl/acl_start.h"
 
 #include <stdlib.h>
@@ -8,7 +8,7 @@
 #include "lib/acl/acl_rules.h"
 #include "lib/base/xassert.h"
 
-/* Inherited by all processes; only references are counted in it after the master's fork. */
+/* All processes inherit these. After the fork only their reference counts change. */
 static struct acl_user **users;
 static unsigned count, room;
 static struct hashed by_name;
@@ -29,7 +29,7 @@ make_room(void)
 
 /* The search is short: a valid configuration replaces only 'default', which is the first. */
 static void
-replace(struct acl_user *earlier, struct acl_user *u)
+replace_user(struct acl_user *earlier, struct acl_user *u)
 {
     unsigned at = 0;
     while (users[at] != earlier)
@@ -40,14 +40,14 @@ replace(struct acl_user *earlier, struct acl_user *u)
 }
 
 static bool
-put(struct acl_user *u)
+put_user(struct acl_user *u)
 {
     struct acl_user *earlier = acl_names_find(&by_name, u->name, u->name_len);
     if (!make_room() || !acl_names_add(&by_name, u))
         return false;
-    u->refs = 1; /* it is never freed by those who use it */
+    u->refs = 1; /* no session frees it */
     if (earlier)
-        replace(earlier, u);
+        replace_user(earlier, u);
     else
         users[count++] = u;
     return true;
@@ -65,21 +65,21 @@ acl_start_plain(void)
 
 /* Each process may be the first to ask. */
 static void
-have_default(void)
+ensure_default(void)
 {
     if (count > 0)
         return;
     struct acl_user *u = acl_start_plain();
     xassert(u);
-    bool ok = put(u);
+    bool ok = put_user(u);
     xassert(ok);
 }
 
 bool
 acl_start_put(struct acl_user *u)
 {
-    have_default();
-    return put(u);
+    ensure_default();
+    return put_user(u);
 }
 
 void
@@ -88,20 +88,20 @@ acl_start_clear(void)
     hashed_close(&by_name);
     while (count > 0)
         acl_user_free(users[--count]);
-    have_default();
+    ensure_default();
 }
 
 struct acl_user *
 acl_start_find(const char *name, size_t len)
 {
-    have_default();
+    ensure_default();
     return acl_names_find(&by_name, name, len);
 }
 
 unsigned
 acl_start_count(void)
 {
-    have_default();
+    ensure_default();
     return count;
 }
 

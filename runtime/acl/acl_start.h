@@ -1,4 +1,4 @@
-/* acl_start.h - the users with whom the server starts, from its configuration.
+/* acl_start.h - holds the users that the configuration defines at the start.
  *
  * The master makes them before it forks, so every process has them, and nothing need be written or
  * read for them: they are in force until the first change puts them into the region (acl_store.h).
@@ -10,15 +10,15 @@
 
 #include "lib/acl/acl_user.h"
 
-/* A new user 'default', who may do all without a password; NULL: no memory. */
+/* Creates a user 'default' with all rights and no password; NULL: no memory. */
 struct acl_user *acl_start_plain(void);
-/* Gives the user to the set, in the place of the one with his name; no memory: false, and he is
- * still the caller's. */
+/* Adds the user to the set, replacing one of the same name. False: no memory, and the caller still
+ * owns it. */
 bool acl_start_put(struct acl_user *u);
-/* As it is without any configuration: acl_start_plain alone. */
+/* Resets the set to acl_start_plain alone. */
 void acl_start_clear(void);
 
-/* NULL: there is none of this name. 'default' always is. */
+/* NULL: there is none of this name. 'default' always exists. */
 struct acl_user *acl_start_find(const char *name, size_t len);
 unsigned acl_start_count(void);
 struct acl_user *acl_start_at(unsigned i);

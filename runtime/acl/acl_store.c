@@ -1,4 +1,4 @@
-/* acl_store.c - the records of users (see acl_store.h). */
+/* acl_store.c - reads and writes the records of users (see acl_store.h). */
 #include "runtime/acl/acl_store.h"
 
 #include <stdlib.h>
@@ -38,17 +38,17 @@ acl_store_edits(const struct control_sh *c)
     return (unsigned)*(const volatile uint64_t *)&acl_shared(c)->edits;
 }
 
-#define TREE (CHANNELS_KINDS + 1) /* behind the channels' and the scripts' */
+#define TREE (CHANNELS_KINDS + 1) /* after the channels' and the scripts' */
 _Static_assert(TREE < SHM_COMMON_TREES, "the common shard has a tree for users");
 _Static_assert(TREE == SHM_RECOVER_USERS_TREE, "a start keeps that tree");
 
 /* In front of the rules. */
-struct head {
+struct record_head {
     uint64_t id, unused, changed; /* the second word keeps the layout of 0.8.0 */
 };
 
 static struct shm_tree
-tree(const struct engine *e)
+users_tree(const struct engine *e)
 {
     return shm_tree_of_common(e->region, TREE);
 }
@@ -66,9 +66,9 @@ acl_store_changes(const struct engine *e)
 }
 
 static bool
-find(const struct engine *e, const char *name, size_t len, struct shm_place *place)
+find_record(const struct engine *e, const char *name, size_t len, struct shm_place *place)
 {
-    struct shm_tree t = tree(e);
+    struct shm_tree t = users_tree(e);
     return shm_table_find(&t, shm_table_field_position(e->region, name, len), name, len, place);
 }
 
@@ -86,9 +86,8 @@ copy_value(const struct engine *e, const struct shm_entry_sh *entry, struct buf 
     to->len += v.len;
 }
 
-/* The rules were written by acl_text.c: what is wrong with them can only be a want of memory, or a
- * name that a later version of the server knew. Such a rule may forbid something, so its user is
- * switched off. */
+/* acl_text.c wrote the rules, so they can fail only for lack of memory, or for a name that a later
+ * version of the server knew. Such a rule may forbid something, so its user is switched off. */
 struct acl_user *
 acl_store_make_user(const char *name, size_t len, const char *rules, size_t rules_len)
 {
@@ -107,9 +106,9 @@ acl_store_make_user(const char *name, size_t len, const char *rules, size_t rule
 }
 
 static struct acl_user *
-make(const char *name, size_t len, const struct buf *record)
+user_from_record(const char *name, size_t len, const struct buf *record)
 {
-    struct head head;
+    struct record_head head;
     struct acl_user *u = acl_store_make_user(
         name, len, record->data + sizeof head, record->len - sizeof head);
     if (!u)
@@ -128,20 +127,20 @@ acl_store_read(struct engine *e, const char *name, size_t len, struct acl_user *
     buf_init(&record);
     *u = NULL;
     channels_lock(e);
-    bool found = find(e, name, len, &place);
+    bool found = find_record(e, name, len, &place);
     if (found)
         copy_value(e, place.entry, &record);
     *seen = acl_shared(e->control)->changes;
     channels_unlock(e);
     if (found && !buf_failed(&record))
-        *u = make(name, len, &record);
+        *u = user_from_record(name, len, &record);
     if (*u)
         (*u)->seen = *seen;
     buf_destroy(&record);
     return !found ? ACL_ABSENT : *u ? ACL_FOUND : ACL_NO_MEMORY;
 }
 
-/* ---- all of them ----------------------------------------------------------------------------- */
+/* ---- listing ---- */
 
 struct gathering {
     const struct engine *e;
@@ -149,9 +148,9 @@ struct gathering {
     size_t room;
 };
 
-/* Offsets stand in the place of pointers until the buffer has its place. */
+/* It stores offsets instead of pointers, because the buffer may still move. */
 static void
-gather(void *arg, uint64_t position, struct shm_place *p)
+gather_line(void *arg, uint64_t position, struct shm_place *p)
 {
     struct gathering *g = arg;
     struct string_view name;
@@ -167,7 +166,7 @@ gather(void *arg, uint64_t position, struct shm_place *p)
         type_string_copy(&name, 0, b->data + b->len, name.len);
         b->len += name.len;
     }
-    size_t begin = b->len + sizeof(struct head);
+    size_t begin = b->len + sizeof(struct record_head);
     copy_value(g->e, p->entry, b);
     line->rules = (const char *)begin;
     line->rules_len = b->len - begin;
@@ -185,17 +184,17 @@ by_name(const void *a, const void *b)
 static void
 gather_stored(struct engine *e, struct acl_lines *l)
 {
-    struct shm_tree t = tree(e);
+    struct shm_tree t = users_tree(e);
     struct gathering g = {e, l, t.sh->count};
     uint64_t cursor = 0;
     l->line = calloc(g.room + 1, sizeof *l->line);
-    while (l->line && shm_table_scan(&t, &cursor, gather, &g))
+    while (l->line && shm_table_scan(&t, &cursor, gather_line, &g))
         shm_region_progress(e->region);
 }
 
-/* Those of the start. */
+/* Lists the configuration's users. */
 static void
-gather_first(const struct engine *e, struct acl_lines *l)
+gather_start_users(const struct engine *e, struct acl_lines *l)
 {
     l->line = calloc(acl_start_count(), sizeof *l->line);
     for (; l->line && l->n < acl_start_count(); l->n++) {
@@ -220,7 +219,7 @@ acl_store_list(struct engine *e, struct acl_lines *l)
     if (l->changes > 0)
         gather_stored(e, l);
     else
-        gather_first(e, l);
+        gather_start_users(e, l);
     channels_unlock(e);
     if (!l->line || buf_failed(&l->bytes)) {
         acl_lines_close(l);
@@ -255,7 +254,7 @@ read_stored(struct engine *e, const char *name, size_t len, struct acl_user **u)
     return false;
 }
 
-/* The default user gets the passwords of the start, and keeps his other rules. */
+/* The default user gets the passwords of the start, and keeps its other rules. */
 static bool
 apply_edited_password(struct engine *e)
 {
@@ -264,7 +263,7 @@ apply_edited_password(struct engine *e)
     struct acl_user *u;
     if (!read_stored(e, ACL_DEFAULT, strlen(ACL_DEFAULT), &u))
         return false;
-    xassert(u); /* he cannot be removed */
+    xassert(u); /* this user cannot be removed */
     acl_rules_apply(u, rule, strlen(rule), false);
     for (unsigned i = 0; i < start->passwords.n; i++)
         u->failed |= !acl_items_add(
@@ -274,7 +273,7 @@ apply_edited_password(struct engine *e)
     return ok;
 }
 
-/* The user becomes what the configuration says. He keeps his id, so his clients stay. */
+/* The user becomes what the configuration says. It keeps its id, so its clients stay. */
 static bool
 apply_edited_user(struct engine *e, const struct acl_item *name)
 {
@@ -304,8 +303,8 @@ apply_edits(struct engine *e)
     return ok && shm_tx_set64(&e->tx, edits, 0);
 }
 
-/* The first change since the start puts the users of the start in the place of those that a kept
- * region has of the server's life before. */
+/* The first change since the start stores the configuration's users. They replace those that a kept
+ * region has from the server's previous run. */
 bool
 acl_store_enter(struct engine *e)
 {
@@ -325,9 +324,9 @@ acl_store_enter(struct engine *e)
 bool
 acl_store_remove(struct engine *e, const char *name, size_t len, bool *removed)
 {
-    struct shm_tree t = tree(e);
+    struct shm_tree t = users_tree(e);
     struct shm_place place;
-    *removed = find(e, name, len, &place);
+    *removed = find_record(e, name, len, &place);
     if (!*removed)
         return true;
     struct shm_entry_sh *old = place.entry;
@@ -338,12 +337,12 @@ acl_store_remove(struct engine *e, const char *name, size_t len, bool *removed)
 bool
 acl_store_put(struct engine *e, const struct acl_user *u)
 {
-    struct shm_tree t = tree(e);
+    struct shm_tree t = users_tree(e);
     struct shm_place place;
     struct string_plan plan;
     struct buf record;
     bool removed;
-    struct head head = {u->id, 0, acl_shared(e->control)->changes};
+    struct record_head head = {u->id, 0, acl_shared(e->control)->changes};
     buf_init(&record);
     buf_append(&record, &head, sizeof head);
     acl_text_user(&record, u, acl_store_style(e));
@@ -364,7 +363,7 @@ acl_store_put(struct engine *e, const struct acl_user *u)
 bool
 acl_store_clear(struct engine *e)
 {
-    struct shm_tree t = tree(e);
+    struct shm_tree t = users_tree(e);
     uint64_t root = t.sh->root;
     return !root ||
         (shm_tx_set64(&e->tx, &t.sh->root, 0) && shm_tx_set64(&e->tx, &t.sh->count, 0) &&

@@ -1,16 +1,14 @@
-/* acl_store.h - the users of the server, as all its processes find them: by name, in the common
- * shard.
+/* acl_store.h - stores the server's users by name in the common shard, for all processes.
  *
  * A record is a user's rules as text (acl_text.h), in which passwords are hashes, and three
- * numbers. It is changed in transactions, which also raise the number of changes in the control
- * page: whoever finds that number as it was when he last read a user need not read again
- * (acl_users.h).
+ * numbers. Transactions change it, and also raise the number of changes in the control page. While
+ * that number stays the same, a process need not read a user again (acl_users.h).
  *
  * The records end with a shutdown, though the region may be kept: as with redis-server, a start has
  * the users of its configuration, and what ACL SETUSER made lasts if ACL SAVE or CONFIG REWRITE
- * wrote it down. An upgrade in place and a start on the region of a crashed server keep the records,
- * and replace only those users whom somebody has edited in the configuration (acl_start.h). With
- * acl-replicate, acl_list.h has other rules.
+ * wrote it down. An upgrade in place and a start on the region of a crashed server keep the
+ * records, and replace only those users whom somebody has edited in the configuration
+ * (acl_start.h). With acl-replicate, acl_list.h has other rules.
  *
  * Process: workers, housekeeper; the master calls acl_store_begin.
  * Locks: the common shard's, CHANNELS (channels.h). Crash: class T.
@@ -28,7 +26,7 @@ enum acl_edits {
     ACL_EDITED_PASSWORD = 1 << 1, /* requirepass */
 };
 
-/* What becomes of a list of users that a load has brought with the data. */
+/* Decides whether a list of users that a load has brought with the data counts. */
 enum acl_loaded {
     ACL_LOADED_IGNORED,
     ACL_LOADED_IF_SAME,  /* it may be another installation's */
@@ -40,7 +38,7 @@ enum acl_loaded {
 struct acl_sh {
     uint64_t changes; /* T, under CHANNELS: of users; 0: they are those of the start */
     uint64_t edits;   /* T, under CHANNELS: enum acl_edits that the records still lack */
-    /* S: the change up to which a worker has closed whom it had to */
+    /* S: up to this change each worker has closed the clients that lost their rights */
     _Atomic uint64_t swept[SHM_SLOTS_MAX];
     /* ---- acl-replicate. A stale read of these only delays the housekeeper. ---- */
     uint64_t version; /* T, under CHANNELS: of the list that the users are; 0: they are no list */
@@ -58,22 +56,24 @@ acl_shared(const struct control_sh *c)
 }
 
 /* The master, before it forks. `upgraded`: the users of the program before stay, except for `edits`
- * (enum acl_edits), which the next acl_store_enter applies. Else the users are those of the start. */
+ * (enum acl_edits), which the next acl_store_enter applies. Else the users are those of the
+ * start. */
 void acl_store_begin(struct control_sh *c, bool upgraded, unsigned edits);
 /* The enum acl_edits that are not applied yet. Needs no lock. */
 unsigned acl_store_edits(const struct control_sh *c);
 
-/* How the announced version of Redis writes rules on commands. The records have them so, too. */
+/* Returns how the announced version of Redis writes rules on commands. The records use that style
+ * too. */
 acl_text_fn *acl_store_style(const struct engine *e);
 
 /* ---- reading ---- */
 
-/* A change that is under way in another process may be undone: so a number that is to be relied on
- * comes from a read record or from acl_store_changes_locked. */
+/* Another process's uncommitted change may be undone. So take a number that must be reliable from
+ * acl_store_read, or read it under CHANNELS. */
 uint64_t acl_store_changes(const struct engine *e);
 enum acl_found { ACL_FOUND, ACL_ABSENT, ACL_NO_MEMORY };
-/* Makes the user from his record; u->seen is the number of changes then, also in *seen if he is
- * absent. */
+/* Builds the user from its record. u->seen is the number of changes at that time; *seen has it too,
+ * also if the user is absent. */
 enum acl_found acl_store_read(
     struct engine *e, const char *name, size_t len, struct acl_user **u, uint64_t *seen);
 
@@ -81,7 +81,7 @@ enum acl_found acl_store_read(
 struct acl_user *acl_store_make_user(
     const char *name, size_t len, const char *rules, size_t rules_len);
 
-/* All, in the order of their names. */
+/* All users, in the order of their names. */
 struct acl_line {
     const char *name, *rules;
     size_t name_len, rules_len;
@@ -101,7 +101,7 @@ void acl_lines_close(struct acl_lines *l);
 
 /* Takes the lock for the rest of the transaction, and counts the change. `version` becomes 0. */
 bool acl_store_enter(struct engine *e);
-/* Puts the user in the place of the one with his name, if there is one. */
+/* Stores the user, replacing one of the same name. */
 bool acl_store_put(struct engine *e, const struct acl_user *u);
 /* *removed: there was one. */
 bool acl_store_remove(struct engine *e, const char *name, size_t len, bool *removed);

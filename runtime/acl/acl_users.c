@@ -1,4 +1,4 @@
-/* acl_users.c - see acl_users.h. */
+/* acl_users.c - caches users, and renews those of sessions (see acl_users.h). */
 #include "runtime/acl/acl_users.h"
 
 #include <string.h>
@@ -55,9 +55,9 @@ const struct part part_acl_users = {.name = "acl_users",
 
 /* ---- users in use ---------------------------------------------------------------------------- */
 
-/* Others find him no more; who refers to him still may. */
+/* Removes the user from the cache; existing references stay valid. */
 static void
-unlist(struct engine *e, struct acl_user *u)
+uncache_user(struct engine *e, struct acl_user *u)
 {
     if (u->listed)
         hashed_remove(&e->users, &u->node);
@@ -72,9 +72,9 @@ acl_users_refer(struct acl_user *u)
     return u;
 }
 
-/* `was`: as this process knew him; NULL: not at all. */
+/* `was`: the cached version, or NULL. */
 static struct acl_user *
-read_anew(struct engine *e, const char *name, size_t len, struct acl_user *was)
+reread_user(struct engine *e, const char *name, size_t len, struct acl_user *was)
 {
     struct acl_user *u;
     uint64_t seen;
@@ -87,7 +87,7 @@ read_anew(struct engine *e, const char *name, size_t len, struct acl_user *was)
         return was;
     }
     if (was)
-        unlist(e, was);
+        uncache_user(e, was);
     if (u)
         u->listed = acl_names_add(&e->users, u);
     return u;
@@ -99,7 +99,7 @@ find_stored(struct engine *e, const char *name, size_t len, uint64_t changes)
     if (changes == 0)
         return acl_start_find(name, len);
     struct acl_user *u = acl_names_find(&e->users, name, len);
-    return u && u->seen == changes ? u : read_anew(e, name, len, u);
+    return u && u->seen == changes ? u : reread_user(e, name, len, u);
 }
 
 /* The stored users come first, because 0.10.0 may have stored one with the reserved name. */
@@ -121,7 +121,7 @@ acl_users_drop(struct engine *e, struct acl_user *u)
 {
     if (!u || --u->refs > 0)
         return;
-    unlist(e, u);
+    uncache_user(e, u);
     acl_user_free(u);
 }
 
@@ -177,7 +177,7 @@ acl_users_renew(struct engine *e, struct session *s)
 
 /* ---- after a change -------------------------------------------------------------------------- */
 
-/* Under the lock: a change that is under way may be undone, and its number come again. */
+/* It reads under the lock: an uncommitted change may be undone, and its number reused. */
 uint64_t
 acl_users_sweep(struct engine *e)
 {
@@ -196,7 +196,7 @@ acl_users_swept(struct engine *e, uint64_t changes)
     atomic_store(&acl_shared(e->control)->swept[e->slot], changes);
 }
 
-/* An empty place counts as swept: a process that takes it sweeps before it serves clients. */
+/* An empty slot counts as swept: a process that takes it sweeps before it serves clients. */
 static bool
 has_swept(const struct engine *e, unsigned slot, uint64_t changes)
 {

@@ -1,16 +1,15 @@
-/* acl_users.h - the users that this process's clients are logged in as, and what becomes of a
- * client when his user changes.
+/* acl_users.h - caches the users of this process's clients, and rechecks the clients when users
+ * change.
  *
- * A session refers to its user as he was when it looked last, and notes the number of changes of
- * then (acl_store.h). While that stands, who may do everything costs a request one comparison
- * (acl_users_is_unlimited), and who may not need only be checked against what is here already. Else
- * the user is read again, once for all sessions that are his.
+ * A session refers to its user as last read, and notes the number of changes at that time
+ * (acl_store.h). While that number stays the same, a request of a user with all rights costs one
+ * comparison (acl_users_is_unlimited), and other requests are checked against the cached user.
+ * Otherwise the process reads the user again, once for all its sessions.
  *
- * A change is answered when every worker has looked at all its clients once more, and closed those
- * whose user is gone or may not listen any more to what they listen to (acl_users_sweep,
- * acl_users_await).
+ * A change is answered when every worker has rechecked its clients, and closed those whose user is
+ * gone or has lost access to a subscribed channel (acl_users_sweep, acl_users_await).
  *
- * Process: workers. Locks: CHANNELS, while a user is read; none but shards' may be held. Crash:
+ * Process: workers. Locks: CHANNELS, while a user is read; the caller may hold only shards'. Crash:
  * private memory.
  */
 #ifndef KVSTASH_ACL_ACL_USERS_H
@@ -20,11 +19,11 @@
 #include "runtime/call/cmd.h"
 #include "runtime/server/control.h"
 
-/* The user of this name, as he is now: to be given back. NULL: there is none (or no memory for
- * him). */
+/* Returns a reference to the current user of this name; drop it with acl_users_drop. NULL: there is
+ * none, or no memory. */
 struct acl_user *acl_users_take(struct engine *e, const char *name, size_t len);
 void acl_users_drop(struct engine *e, struct acl_user *u);
-/* The same user once more, to be given back too; NULL stays NULL. */
+/* Takes another reference; NULL stays NULL. */
 struct acl_user *acl_users_refer(struct acl_user *u);
 void acl_users_close(struct engine *e);
 
@@ -37,31 +36,31 @@ acl_users_are_open(struct engine *e)
     return (acl_users_default(e) & (ACL_USER_NOPASS | ACL_USER_OFF)) == ACL_USER_NOPASS;
 }
 
-/* Has the session's user been seen to have all rights, and nobody changed since? */
+/* Did the session's user have all rights when last read, and has no user changed since? */
 static inline bool
 acl_users_is_unlimited(const struct engine *e, const struct session *s)
 {
     return __builtin_expect(
         s->unlimited == *(const volatile uint64_t *)&acl_shared(e->control)->changes + 1, 1);
 }
-/* Is the session's user as he is now, though he may not do everything? */
+/* Is the session's user up to date? It may have limited rights. */
 static inline bool
 acl_users_is_current(const struct engine *e, const struct session *s)
 {
     return s->user && s->user->seen == acl_store_changes(e);
 }
-/* Makes the session's user the one of now. False: he is gone, or may not listen to what it listens
- * to: the client is to be closed. */
+/* Brings the session's user up to date. False: the user is gone, or may not keep the session's
+ * subscriptions; the client must be closed. */
 bool acl_users_renew(struct engine *e, struct session *s);
-/* The session is this user's from now on, who was taken for it; NULL: the default user's. */
+/* Gives the session this user, and takes over the reference; NULL: the default user. */
 void acl_users_become(struct engine *e, struct session *s, struct acl_user *u);
 
-/* Has this worker still to look at its clients? Then acl_users_renew is to be called for each, and
- * acl_users_swept with the number that this returned. 0: no. */
+/* Must this worker recheck its clients? 0: no. Otherwise call acl_users_renew for each, and then
+ * acl_users_swept with the returned number. */
 uint64_t acl_users_sweep(struct engine *e);
 void acl_users_swept(struct engine *e, uint64_t changes);
-/* Like cmd_await_others, till all workers have: to be called after the change, and at once when the
- * command is run again. */
+/* Like cmd_await_others, until all workers have rechecked their clients. Call it after the change,
+ * and first thing when the command runs again. */
 bool acl_users_await(struct cmd *c);
 
 #endif

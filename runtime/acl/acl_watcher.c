@@ -1,4 +1,4 @@
-/* acl_watcher.c - see acl_watcher.h. */
+/* acl_watcher.c - derives the shared user's password and rights (see acl_watcher.h). */
 #include "runtime/acl/acl_watcher.h"
 
 #include <stdio.h>
@@ -99,14 +99,14 @@ append_steering(struct engine *e, const struct acl_user *sponsor, struct buf *ru
 }
 
 static bool
-admits(const struct acl_user *u, const char *password)
+accepts_password(const struct acl_user *u, const char *password)
 {
     return !(u->flags & ACL_USER_OFF) &&
         ((u->flags & ACL_USER_NOPASS) || acl_user_has_password(u, password, strlen(password)));
 }
 
 static struct acl_user *
-make_for(struct engine *e, const struct sponsor *s, const struct acl_user *sponsor)
+make_shared_user(struct engine *e, const struct sponsor *s, const struct acl_user *sponsor)
 {
     char password[ACL_HASH_DIGITS + 1], hash[ACL_HASH_DIGITS + 1] = "";
     struct buf rules = {0};
@@ -116,7 +116,7 @@ make_for(struct engine *e, const struct sponsor *s, const struct acl_user *spons
     buf_printf(&rules, "#%s " WATCHING, hash);
     /* A restricted `default` must not replace the sentinel's login as a stronger masteruser. */
     const bool is_useful = append_steering(e, sponsor, &rules) || s->is_masteruser;
-    const bool is_on = is_useful && admits(sponsor, s->password);
+    const bool is_on = is_useful && accepts_password(sponsor, s->password);
     buf_append_str(&rules, is_on ? " on" : " off");
     struct acl_user *u = buf_failed(&rules)
         ? NULL
@@ -135,7 +135,7 @@ acl_watcher_make(struct engine *e)
     read_sponsor(e, &s);
     const bool has_one = s.password[0] && !acl_name_is_reserved(s.name, strlen(s.name));
     struct acl_user *sponsor = has_one ? acl_users_take(e, s.name, strlen(s.name)) : NULL;
-    struct acl_user *u = sponsor ? make_for(e, &s, sponsor) : NULL;
+    struct acl_user *u = sponsor ? make_shared_user(e, &s, sponsor) : NULL;
     acl_users_drop(e, sponsor);
     explicit_bzero(&s, sizeof s);
     return u;

@@ -1,5 +1,5 @@
-/* acl_watcher.h - the shared user, as whom sentinels watch the other servers of their group or
- * cluster.
+/* acl_watcher.h - derives the shared user with which sentinels watch the other servers of their
+ * group or cluster.
  *
  * It stands for one of the operator's users, its **sponsor**: `default` in a group with
  * requirepass, and else masteruser. Its password is a hash of requirepass or masterauth, and is

@@ -1,4 +1,4 @@
-/* change_rule.c - see change_rule.h. */
+/* change_rule.c - reads and checks the rules of change-stream (see change_rule.h). */
 #include "runtime/config/change_rule.h"
 
 #include <stdio.h>

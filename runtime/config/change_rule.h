@@ -1,4 +1,5 @@
-/* change_rule.h - the parameter change-stream: rules of the words STREAM DB PATTERN CLASSES MAXLEN.
+/* change_rule.h - parses the parameter change-stream: rules of the words STREAM DB PATTERN CLASSES
+ * MAXLEN.
  *
  * runtime/exec/change_events.h acts on the rules.
  *
@@ -28,7 +29,7 @@ struct change_rules {
 param_check_fn change_rule_check;
 /* Reads the text that change_rule_check has written, which must live as long as the rules. */
 void change_rule_read(const char *text, struct change_rules *to);
-/* Can a server with so many databases follow that text? Else `error` tells why not. */
+/* Can a server with so many databases use that text? Otherwise `error` says why not. */
 bool change_rule_fits(
     const char *text, unsigned databases, bool is_cluster, char error[PARAM_ERROR_MAX]);
 

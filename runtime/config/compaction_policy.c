@@ -1,4 +1,4 @@
-/* compaction_policy.c - see compaction_policy.h. */
+/* compaction_policy.c - reads the rules of ts-compaction-policy (see compaction_policy.h). */
 #include "runtime/config/compaction_policy.h"
 
 #include <ctype.h>

@@ -1,4 +1,4 @@
-/* compaction_policy.h - the syntax of ts-compaction-policy: "avg:1M:7d;max:1h:0:30M".
+/* compaction_policy.h - parses ts-compaction-policy: "avg:1M:7d;max:1h:0:30M".
  *
  * Semicolons separate rules. A rule is aggregator:bucket:retention, and an optional :alignment. A
  * time is 0, or a number with m (milliseconds), s, M (minutes), h or d.

@@ -1,4 +1,4 @@
-/* database_limit.c - see database_limit.h. */
+/* database_limit.c - reads and writes the triples of database-limit (see database_limit.h). */
 #include "runtime/config/database_limit.h"
 
 #include <inttypes.h>
@@ -36,7 +36,7 @@ read_triple(const struct param_arg word[WORDS], struct database_limit *to)
 
 /* False: there is no room for another database. */
 static bool
-put(struct database_limits *all, const struct database_limit *limit)
+put_limit(struct database_limits *all, const struct database_limit *limit)
 {
     _Static_assert(offsetof(struct database_limit, db) == 0, "database_rows_put");
     return database_rows_put(all->at, &all->n, DATABASE_LIMITS_MAX, limit, sizeof *limit);
@@ -44,7 +44,7 @@ put(struct database_limits *all, const struct database_limit *limit)
 
 /* False: the text is too long. */
 static bool
-write_all(const struct database_limits *all, char text[PARAM_TEXT_MAX])
+write_limits(const struct database_limits *all, char text[PARAM_TEXT_MAX])
 {
     size_t n = 0;
     for (const struct database_limit *l = all->at; l < all->at + all->n && n < PARAM_TEXT_MAX; l++)
@@ -67,10 +67,10 @@ database_limit_check(int argc, const struct param_arg *argv, struct param_value 
         const char *wrong = read_triple(&argv[i], &limit);
         if (wrong)
             return wrong;
-        if (!put(&all, &limit))
+        if (!put_limit(&all, &limit))
             return too_many;
     }
-    return write_all(&all, v->text) ? NULL : too_many;
+    return write_limits(&all, v->text) ? NULL : too_many;
 }
 
 void
@@ -84,7 +84,7 @@ database_limit_read(const char *text, struct database_limits *to)
             word[i] = (struct param_arg){text, strcspn(text, " ")};
             text += word[i].len + (text[word[i].len] == ' ');
         }
-        bool ok = read_triple(word, &limit) == NULL && put(to, &limit);
+        bool ok = read_triple(word, &limit) == NULL && put_limit(to, &limit);
         xassert(ok);
     }
 }

@@ -1,4 +1,5 @@
-/* database_limit.h - the parameter database-limit: triples of a database, bytes and a policy.
+/* database_limit.h - parses the parameter database-limit: triples of a database, bytes and a
+ * policy.
  *
  * runtime/memory/db_usage.h counts the bytes, and runtime/memory/evict.h acts on the limits.
  *
@@ -26,7 +27,8 @@ struct database_limits {
 param_check_fn database_limit_check;
 /* Reads the text that database_limit_check has written. */
 void database_limit_read(const char *text, struct database_limits *to);
-/* Does that text name only databases that a server with so many has? Else `error` tells which. */
+/* Does that text name only databases that a server with so many has? Else `error` names the missing
+ * one. */
 bool database_limit_fits(const char *text, unsigned databases, char error[PARAM_ERROR_MAX]);
 
 /* NULL: the database has no triple. */

@@ -1,4 +1,4 @@
-/* database_rows.c - see database_rows.h. */
+/* database_rows.c - inserts rows in the order of their databases (see database_rows.h). */
 #include "runtime/config/database_rows.h"
 
 #include <stdio.h>

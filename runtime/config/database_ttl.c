@@ -1,4 +1,5 @@
-/* database_ttl.c - see database_ttl.h. */
+/* database_ttl.c - reads the triples of database-ttl, and computes expiries (see database_ttl.h).
+ */
 #include "runtime/config/database_ttl.h"
 
 #include <stdio.h>
@@ -37,7 +38,7 @@ read_triple(const char *const *word, const size_t *len, struct database_ttl *to)
 
 /* False: there is no room for another database. */
 static bool
-put(struct database_ttls *all, const struct database_ttl *ttl)
+put_ttl(struct database_ttls *all, const struct database_ttl *ttl)
 {
     _Static_assert(offsetof(struct database_ttl, db) == 0, "database_rows_put");
     return database_rows_put(all->at, &all->n, DATABASE_TTLS_MAX, ttl, sizeof *ttl);
@@ -51,8 +52,8 @@ database_ttl_add(struct database_ttls *all, const char *const word[DATABASE_TTL_
     const char *wrong = read_triple(word, len, &ttl);
     if (wrong)
         return wrong;
-    return put(all, &ttl) ? NULL
-                          : "at most 32 databases can have a default or maximum time to live";
+    return put_ttl(all, &ttl) ? NULL
+                              : "at most 32 databases can have a default or maximum time to live";
 }
 
 void

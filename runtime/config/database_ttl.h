@@ -1,4 +1,4 @@
-/* database_ttl.h - the parameter database-ttl: triples of a database, DEFAULT and MAX.
+/* database_ttl.h - parses the parameter database-ttl: triples of a database, DEFAULT and MAX.
  *
  * runtime/exec/ttl_rule.h applies them.
  *
@@ -32,7 +32,7 @@ const char *database_ttl_add(struct database_ttls *all, const char *const word[D
 void database_ttl_write(const struct database_ttls *all, char text[DATABASE_TTL_TEXT_MAX]);
 void database_ttl_read(const char *text, struct database_ttls *to);
 /* Does that text name only databases that a server with so many has? Else `error`, which has room
- * for `size` bytes, tells which. */
+ * for `size` bytes, names the missing one. */
 bool database_ttl_fits(const char *text, unsigned databases, char *error, size_t size);
 
 /* NULL: the database has neither DEFAULT nor MAX. */

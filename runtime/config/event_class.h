@@ -11,23 +11,23 @@
 
 /* Classes of events, each with its letter of notify-keyspace-events. */
 enum keyspace_class {
-    KEYSPACE_GENERIC = 1 << 0,      /* g */
-    KEYSPACE_STRING = 1 << 1,       /* $ */
-    KEYSPACE_LIST = 1 << 2,         /* l */
-    KEYSPACE_SET = 1 << 3,          /* s */
-    KEYSPACE_HASH = 1 << 4,         /* h */
-    KEYSPACE_ZSET = 1 << 5,         /* z */
-    KEYSPACE_EXPIRED = 1 << 6,      /* x */
-    KEYSPACE_EVICTED = 1 << 7,      /* e */
-    KEYSPACE_STREAM = 1 << 8,       /* t */
-    KEYSPACE_MODULE = 1 << 9,       /* d */
-    KEYSPACE_NEW = 1 << 10,         /* n: a key that was not there is */
-    KEYSPACE_MISS = 1 << 11,        /* m: a key that was read is not there */
-    KEYSPACE_OVERWRITTEN = 1 << 14, /* o: a key got a new value in the place of its whole old one */
+    KEYSPACE_GENERIC = 1 << 0,       /* g */
+    KEYSPACE_STRING = 1 << 1,        /* $ */
+    KEYSPACE_LIST = 1 << 2,          /* l */
+    KEYSPACE_SET = 1 << 3,           /* s */
+    KEYSPACE_HASH = 1 << 4,          /* h */
+    KEYSPACE_ZSET = 1 << 5,          /* z */
+    KEYSPACE_EXPIRED = 1 << 6,       /* x */
+    KEYSPACE_EVICTED = 1 << 7,       /* e */
+    KEYSPACE_STREAM = 1 << 8,        /* t */
+    KEYSPACE_MODULE = 1 << 9,        /* d */
+    KEYSPACE_NEW = 1 << 10,          /* n: a key was created */
+    KEYSPACE_MISS = 1 << 11,         /* m: a key that was read is not there */
+    KEYSPACE_OVERWRITTEN = 1 << 14,  /* o: a key's whole value was replaced */
     KEYSPACE_TYPE_CHANGED = 1 << 15, /* c: and the new value is of another type */
     KEYSPACE_ARRAY = 1 << 16,        /* a */
 };
-/* And where they are told. */
+/* The channels on which events are published. */
 #define EVENTS_BY_KEY (1 << 12)   /* K */
 #define EVENTS_BY_EVENT (1 << 13) /* E */
 /* Likewise, with the fields of a hash (runtime/exec/field_events.h). */
@@ -46,7 +46,7 @@ enum keyspace_class {
 
 #define KEYSPACE_ALL ((KEYSPACE_NEW - 1) | KEYSPACE_ARRAY) /* the classes of the letter A */
 
-/* The letters as bits. False: one of them means nothing. */
+/* Parses the letters into bits. False: one of them is unknown. */
 bool events_parse(const char *letters, size_t n, int64_t *events);
 /* The usual form, as CONFIG GET shows it. */
 #define EVENTS_TEXT_MAX 22

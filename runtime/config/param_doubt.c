@@ -1,4 +1,4 @@
-/* param_doubt.c - see param_doubt.h. */
+/* param_doubt.c - finds values that are probably mistaken (see param_doubt.h). */
 #include "runtime/config/param_doubt.h"
 
 #include <ctype.h>

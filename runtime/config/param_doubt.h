@@ -1,4 +1,4 @@
-/* param_doubt.h - values that are valid, but probably not what their author meant.
+/* param_doubt.h - warns about values that are valid, but probably not what their author meant.
  *
  * Earlier releases served with such values, so they cause a warning and not an error. Files,
  * variables, options and CONFIG SET all use these checks.
@@ -23,7 +23,7 @@ struct config_sh;
  * that too, so that the two parameters can be set in any order. */
 const char *param_doubt_reserved(const struct config_sh *values);
 
-/* What a parameter with PARAM_IDLE does nevertheless, in static sentences. NULL: nothing. */
+/* Describes the remaining effect of a parameter with PARAM_IDLE, in static text. NULL: none. */
 const char *param_partial_effect(int id);
 /* The whole warning for such a parameter with this value, cut to `size` bytes. */
 #define PARAM_IDLE_WARNING_MAX 1536

@@ -1,8 +1,9 @@
-/* redis_version.h - which version of Redis the server says it is (parameter redis-version), and whose
- * replies it gives where versions differ.
+/* redis_version.h - which version of Redis the server says it is (parameter redis-version), and
+ * whose replies it gives where versions differ.
  *
  * Client libraries refuse fields that they do not know. So a reply has a field of a later version
- * only if the server announces that version, or if the key uses the feature that the field is about.
+ * only if the server announces that version, or if the key uses the feature that the field is
+ * about.
  *
  * Process: any. Locks: none; the version stays the same while the server runs.
  */
@@ -26,7 +27,7 @@
 #define REDIS_8_6 REDIS_NUMBER(8, 6, 0)
 #define REDIS_8_8 REDIS_NUMBER(8, 8, 0)
 
-/* What Valkey alone has comes with the number of its version. */
+/* Valkey's own features come with the number of its version. */
 #define VALKEY_8_1 REDIS_NUMBER(8, 1, 0)
 #define VALKEY_9_1 REDIS_NUMBER(9, 1, 0)
 
@@ -39,7 +40,7 @@ redis_is(const struct engine *e, uint32_t version)
 {
     return e->control->redis_number >= version;
 }
-/* What writes replies for a client that speaks this version of the protocol. */
+/* Returns a reply writer for a client that speaks this version of the protocol. */
 static inline struct resp_out
 redis_out(const struct engine *e, int resp, struct buf *to)
 {

@@ -1,9 +1,11 @@
-/* tbl_params.h - the table of parameters; included by param.h and param.c with PARAM_NUMBER and PARAM_TEXT defined.
+/* tbl_params.h - the table of parameters; included by param.h and param.c with PARAM_NUMBER and
+ * PARAM_TEXT defined.
  *
  *     PARAM_NUMBER(id, name, alias, kind, default, flags, group, sentence)
  *     PARAM_TEXT(id, name, alias, kind, default, flags, group, sentence)
  *
- * Flags without their PARAM_ prefix; 0: none. First the parameters that every command reads, so that they share lines.
+ * Flags without their PARAM_ prefix; 0: none. The parameters that every command reads come first,
+ * so that they share cache lines.
  */
 
 /* ---- read by every command ------------------------------------------------------------------------------------------ */

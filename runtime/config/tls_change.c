@@ -1,7 +1,7 @@
-/* tls_change.c - the steps of a change (see tls_change.h).
+/* tls_change.c - asks the master to try and then use new parameters (see tls_change.h).
  *
- * Each step is an order to the master: TRY_CONFIG, then USE_CONFIG. The first one's answer counts only if
- * nobody has changed a parameter since the question; else it is asked again.
+ * Each step is an order to the master: TRY_CONFIG, then USE_CONFIG. The first answer counts only if
+ * no parameter has changed since the question; otherwise the worker asks again.
  */
 #include "runtime/config/tls_change.h"
 
@@ -26,14 +26,15 @@ tls_spoken_by(const struct config_sh *c)
 void
 tls_change_announce(struct control_sh *c)
 {
-    /* before the publication: if this process dies behind that, the master knows what to do all the same */
+    /* This precedes the publication, so the master acts even if this process dies right after
+     * that. */
     order_give_number(order_of(c, ORDER_USE_CONFIG), atomic_load(&c->config.generation) + 1);
 }
 
-/* Does it set one that only the master can put in force? Those of TLS without a port for it are only
- * kept. */
+/* Does the command set a parameter that only the master can apply? TLS parameters are only stored
+ * while TLS is off. */
 static bool
-is_concerned(const struct cmd *c, const struct config_sh *next)
+needs_master(const struct cmd *c, const struct config_sh *next)
 {
     bool tls = tls_is_spoken(next);
     for (int i = 2; i < c->argc; i += 2) {
@@ -45,12 +46,12 @@ is_concerned(const struct cmd *c, const struct config_sh *next)
 }
 
 static void
-ask(struct cmd *c, const struct config_sh *next, uint64_t generation)
+ask_master(struct cmd *c, const struct config_sh *next, uint64_t generation)
 {
     struct tls_change_sh *t = &c->engine->control->tls;
     config_copy(&t->wish, next);
     t->generation = generation;
-    /* who sees the number sees the wish */
+    /* A master that sees the order's number also sees the values. */
     c->session->awaits = order_awaits(
         ORDER_TRY_CONFIG, order_give(c->engine->control, ORDER_TRY_CONFIG, 0));
 }
@@ -62,14 +63,14 @@ tls_change_may(struct cmd *c, const struct config_sh *next)
     const struct tls_change_sh *t = &control->tls;
     const struct order_sh *order = order_of(control, ORDER_TRY_CONFIG);
     uint64_t generation = atomic_load(&control->config.generation);
-    if (!is_concerned(c, next))
+    if (!needs_master(c, next))
         return true;
     c->again = order_is_open(order); /* its own question, or another's */
     if (c->again)
         return false;
     if (c->session->awaits != order_awaits(ORDER_TRY_CONFIG, order_last(order).number) ||
         t->generation != generation) {
-        ask(c, next, generation);
+        ask_master(c, next, generation);
         c->again = true;
         return false;
     }

@@ -1,4 +1,4 @@
-/* admin_log.c - see admin_log.h. */
+/* admin_log.c - formats the lines about administrative commands (see admin_log.h). */
 #include "runtime/observe/admin_log.h"
 
 #include <string.h>
@@ -41,13 +41,13 @@ words_text(const struct cmd *c, char text[ADMIN_WORDS_MAX])
 }
 
 static bool
-may_tell(struct log_quota *q, enum log_level level)
+may_log(struct log_quota *q, enum log_level level)
 {
     return log_wants(level) && log_quota_take(q, LINES, PERIOD_MS, clock_wall_ms());
 }
 
 static void
-put_who(struct log_record *r, const struct session *s)
+put_client_fields(struct log_record *r, const struct session *s)
 {
     char name[LOG_VALUE_MAX];
     const char *user = s->user ? s->user->name : ACL_DEFAULT;
@@ -62,14 +62,14 @@ put_who(struct log_record *r, const struct session *s)
 }
 
 static void
-tell(struct engine *e, const struct session *s, enum log_level level, const char *text,
+log_command(struct engine *e, const struct session *s, enum log_level level, const char *text,
     const char *words)
 {
     struct log_record r;
-    if (!may_tell(&e->admin.quota, level))
+    if (!may_log(&e->admin.quota, level))
         return;
     log_begin(&r, level, "%s: %s", text, words);
-    put_who(&r, s);
+    put_client_fields(&r, s);
     log_end(&r);
 }
 
@@ -80,13 +80,13 @@ admin_log(const struct cmd *c, size_t mark)
     const struct buf *b = c->out->buf;
     char words[ADMIN_WORDS_MAX];
     for (unsigned i = 0; i < a->noted; i++)
-        tell(c->engine, c->session, LOG_LEVEL_NOTICE, "admin command, called by a script",
+        log_command(c->engine, c->session, LOG_LEVEL_NOTICE, "admin command, called by a script",
             a->words[i]);
     a->noted = 0;
     if (!(c->row->flags & CMD_LOGGED) || (b->len > mark && b->data[mark] == '-'))
         return;
     words_text(c, words);
-    tell(c->engine, c->session, LOG_LEVEL_NOTICE, "admin command", words);
+    log_command(c->engine, c->session, LOG_LEVEL_NOTICE, "admin command", words);
 }
 
 void
@@ -108,19 +108,19 @@ admin_log_before(const struct cmd *c, enum log_level level, const char *text)
 {
     char words[ADMIN_WORDS_MAX];
     words_text(c, words);
-    tell(c->engine, c->session, level, text, words);
+    log_command(c->engine, c->session, level, text, words);
 }
 
 void
 admin_log_kill(const struct cmd *c, const char *victim, const char *address)
 {
     struct log_record r;
-    if (!may_tell(&c->engine->admin.kills, LOG_LEVEL_VERBOSE))
+    if (!may_log(&c->engine->admin.kills, LOG_LEVEL_VERBOSE))
         return;
     log_begin(&r, LOG_LEVEL_VERBOSE, "Client %s closed by CLIENT KILL of client %lu at %s", victim,
         (unsigned long)c->session->id, c->session->peer);
     log_put_said(&r, "killed", "%s", address);
-    put_who(&r, c->session);
+    put_client_fields(&r, c->session);
     log_end(&r);
 }
 

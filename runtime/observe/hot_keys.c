@@ -12,7 +12,7 @@
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
 
-/* One such command would distort an estimate, whether chance took it or left it out. */
+/* Such commands are always sampled: by chance, one alone would distort an estimate. */
 #define HEAVY_NS 100000u
 #define HEAVY_BYTES 65536u
 /* A run of HOTKEYS takes so many samples at each distance, from 1 up to the one for the load. */
@@ -27,7 +27,7 @@ ring_of(const struct engine *e, unsigned worker)
 }
 
 static void
-note(const struct engine *e, const struct session *s, int argc, const struct resp_arg *argv,
+note_sample(const struct engine *e, const struct session *s, int argc, const struct resp_arg *argv,
     uint32_t requests)
 {
     struct hot_keys_sh *own = ring_of(e, e->slot);
@@ -37,7 +37,7 @@ note(const struct engine *e, const struct session *s, int argc, const struct res
     const struct resp_arg *key = &argv[row->first];
     uint64_t at = atomic_load_explicit(&own->noted, memory_order_relaxed);
     struct hot_key_sh *k = &own->ring[at % HOT_KEYS_RING];
-    /* the count, then the place of an old sample; pairs with hot_keys_read's fence */
+    /* Stores the count before it overwrites an old sample; pairs with hot_keys_read's fence. */
     atomic_thread_fence(memory_order_release);
     k->requests = requests;
     k->db = s->db;
@@ -71,8 +71,8 @@ hot_keys_note(struct hot_keys *h, const struct engine *e, const struct session *
     if (!h->stands_for)
         h->rand = e->exec.random; /* which a test may have seeded */
     do {                          /* ends: `at` grows */
-        if (h->stands_for)        /* the first one of all stands for nothing known */
-            note(e, s, requests[at].argc, requests[at].argv, h->stands_for);
+        if (h->stands_for)        /* the very first one has no known weight */
+            note_sample(e, s, requests[at].argc, requests[at].argv, h->stands_for);
         at += 1 + draw_gap(h, e, UINT32_MAX);
     } while (at < n);
     h->before = at - n;
@@ -100,7 +100,7 @@ hot_keys_count_measured(const struct cmd *c, uint64_t run, uint64_t ns, size_t b
         requests = own.next.stands_for;
         own.next.before = draw_gap(&own.next, e, ++own.samples / FIRST_SAMPLES + 1);
     }
-    note(e, c->session, c->argc, c->argv, requests);
+    note_sample(e, c->session, c->argc, c->argv, requests);
     return requests;
 }
 
@@ -108,7 +108,7 @@ uint64_t
 hot_keys_noted(const struct engine *e, unsigned worker)
 {
     return atomic_load_explicit(
-        &ring_of(e, worker)->noted, memory_order_acquire); /* pairs with note */
+        &ring_of(e, worker)->noted, memory_order_acquire); /* pairs with note_sample */
 }
 
 bool
@@ -117,6 +117,6 @@ hot_keys_read(const struct engine *e, unsigned worker, uint64_t at, struct hot_k
     const struct hot_keys_sh *h = ring_of(e, worker);
     *k = *(const volatile struct hot_key_sh *)&h->ring[at % HOT_KEYS_RING];
     atomic_thread_fence(memory_order_acquire);
-    /* the place of the sample that comes next may be half written */
+    /* The next sample's place may be half written. */
     return atomic_load_explicit(&h->noted, memory_order_relaxed) - at < HOT_KEYS_RING;
 }

@@ -1,9 +1,9 @@
-/* hot_keys.h - which keys clients ask for most: a sample of their requests' keys.
+/* hot_keys.h - samples the keys of requests, to find those that clients use most.
  *
- * Of so many requests one is noted, at a random distance from the last, so that no pattern of
- * requests hides a key. The distance follows the worker's load: a busy worker notes some
- * HOT_KEYS_A_SECOND, whatever its clients send, and a quiet one every request. What a request costs
- * is one subtraction for the batch that it came in.
+ * A worker notes one request after a random distance from the last, so that no pattern of requests
+ * hides a key. The distance follows the worker's load: a busy worker notes some HOT_KEYS_A_SECOND,
+ * whatever its clients send, and a quiet one every request. Other requests cost one subtraction per
+ * batch.
  *
  * While HOTKEYS runs (key_costs.h), the sample is taken after a request instead of before it, when
  * its cost is known. The same samples then serve HOTKEYS and the status page.
@@ -53,7 +53,7 @@ struct hot_keys {
 void hot_keys_note(struct hot_keys *h, const struct engine *e, const struct session *s,
     const struct resp_request *requests, int n);
 
-/* Requests of one client, before they are run. */
+/* Counts one client's requests, before they run. */
 static inline void
 hot_keys_count(struct hot_keys *h, const struct engine *e, const struct session *s,
     const struct resp_request *requests, int n)
@@ -69,7 +69,7 @@ uint32_t hot_keys_count_measured(const struct cmd *c, uint64_t run, uint64_t ns,
 
 /* Copies sample number `at` of a worker's. False: it is not there any more. */
 bool hot_keys_read(const struct engine *e, unsigned worker, uint64_t at, struct hot_key_sh *k);
-/* How many there were. */
+/* How many samples the worker has noted. */
 uint64_t hot_keys_noted(const struct engine *e, unsigned worker);
 
 #endif

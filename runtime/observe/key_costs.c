@@ -1,4 +1,4 @@
-/* key_costs.c - see key_costs.h. */
+/* key_costs.c - ranks keys by their sampled costs (see key_costs.h). */
 #include "runtime/observe/key_costs.h"
 
 #include <string.h>
@@ -159,7 +159,7 @@ key_costs_reset(struct engine *e)
     return has_ended;
 }
 
-/* Fills `top` with the dearest keys, in their order. Returns how many; at most `most`. */
+/* Fills `top` with the costliest keys, in their order. Returns how many; at most `most`. */
 static unsigned
 pick_top(const struct ranking_sh *r, struct key_cost *top, unsigned most)
 {
@@ -213,7 +213,8 @@ rank_key(struct ranking_sh *r, uint64_t position, const struct resp_arg *name, u
     if (at == KEY_COSTS_KEPT) {
         at = lowest;
         r->key[at].cost = 0;
-        /* a report skips a key without cost, so a death here leaves it no half name */
+        /* A report skips a key without cost, so it shows no half-written name after a death
+         * here. */
         atomic_signal_fence(memory_order_seq_cst);
         r->key[at].len = (uint32_t)MIN(name->len, KEY_COSTS_NAME_MAX);
         memcpy(r->key[at].name, name->data, r->key[at].len);

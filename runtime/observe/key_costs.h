@@ -1,4 +1,4 @@
-/* key_costs.h - which keys cost the most time and the most bytes, for HOTKEYS.
+/* key_costs.h - finds the keys that cost the most time and the most bytes, for HOTKEYS.
  *
  * During a run, workers time each command alone, and add the samples of hot_keys.h here. So the
  * numbers are estimates. Without a run it costs nothing. Commands without keys count nowhere; the
@@ -24,7 +24,7 @@
 
 enum key_metric { KEY_METRIC_NS, KEY_METRIC_BYTES, KEY_METRICS };
 
-/* What HOTKEYS START asks for. */
+/* The arguments of HOTKEYS START. */
 struct key_costs_plan {
     bool wants[KEY_METRICS];
     int64_t count;       /* keys to report, 1 to KEY_COSTS_TOP_MAX */
@@ -49,7 +49,7 @@ struct key_cost {
     char name[KEY_COSTS_NAME_MAX];
 };
 
-/* The keys of each metric, the dearest first. */
+/* The keys of each metric, the costliest first. */
 struct key_costs_top {
     unsigned n[KEY_METRICS];
     struct key_cost key[KEY_METRICS][KEY_COSTS_TOP_MAX];

@@ -1,7 +1,7 @@
-/* request_log.c - requests in the log (see request_log.h).
+/* request_log.c - quotes and shortens requests for the log (see request_log.h).
  *
- * A word that is printable and has no blanks, quotes or backslashes stands as it came, all others
- * between quotes. Characters of UTF-8 stay; every other byte is \xHH, so nothing is lost. Long
+ * A word that is printable and has no blanks, quotes or backslashes is written unchanged; all
+ * others are quoted. Characters of UTF-8 stay; every other byte is \xHH, so nothing is lost. Long
  * words and long requests are cut, and say by how much.
  */
 #include "runtime/observe/request_log.h"
@@ -17,7 +17,7 @@
 
 #define WORDS_MAX 32
 #define WORD_MAX 128u                  /* bytes of a word that are shown */
-#define SHOWN_MAX (4 * WORD_MAX + 96u) /* what becomes of them at most, with quotes and two notes */
+#define SHOWN_MAX (4 * WORD_MAX + 96u) /* with escapes, quotes and two notes */
 
 /* ---- words ----------------------------------------------------------------------------------- */
 
@@ -65,9 +65,9 @@ put_quoted(char *to, const char *word, size_t n)
     return to;
 }
 
-/* Where a word is cut: not in the midst of a character. */
+/* Returns where to cut a word: not in the middle of a character. */
 static size_t
-shown_of(const struct resp_arg *a)
+shown_length(const struct resp_arg *a)
 {
     size_t n = a->len;
     if (n <= WORD_MAX)
@@ -80,7 +80,7 @@ shown_of(const struct resp_arg *a)
 static char *
 put_word(char *to, const struct resp_arg *a)
 {
-    size_t n = shown_of(a);
+    size_t n = shown_length(a);
     if (is_plain(a->data, n))
         to = mempcpy(to, a->data, n);
     else
@@ -114,7 +114,7 @@ request_log_words(
 /* ---- the line -------------------------------------------------------------------------------- */
 
 static const char *
-reason(uint32_t notes)
+logging_reason(uint32_t notes)
 {
     if (notes & REQUEST_FAILED)
         return "failed";
@@ -145,7 +145,7 @@ request_log(struct engine *e, const struct session *s, const struct command_row 
     request_tell(e, &r);
     log_put(&r, "addr", "%s", s->peer);
     log_put(&r, "us", "%lu", (unsigned long)(now->ns / 1000));
-    log_put(&r, "why", "%s", reason(now->notes));
+    log_put(&r, "why", "%s", logging_reason(now->notes));
     if (b->len > mark && b->data[mark] == '-')
         put_error(&r, b->data + mark + 1, b->len - mark - 1, open);
     log_end(&r);

@@ -1,4 +1,4 @@
-/* slot_usage.c - see slot_usage.h. */
+/* slot_usage.c - keeps the counters of key slots (see slot_usage.h). */
 #include "runtime/observe/slot_usage.h"
 
 #include <string.h>
@@ -10,7 +10,7 @@
 
 /* The region may be that of an earlier server. */
 static void
-start(struct control_sh *c)
+clear_at_start(struct control_sh *c)
 {
     struct slot_usage_sh *s = part_shared(c, PART_slot_usage);
     if (atomic_load(&s->backed))
@@ -28,11 +28,11 @@ slot_usage_open(struct engine *e)
 const struct part part_slot_usage = {.name = "slot_usage",
     .shared = sizeof(struct slot_usage_sh),
     .later = {offsetof(struct slot_usage_sh, slot), sizeof(struct slot_usage[SHM_KEYSLOTS])},
-    .start = start,
+    .start = clear_at_start,
     .open = slot_usage_open};
 
 static struct slot_usage_sh *
-shared(const struct engine *e)
+usage_shared(const struct engine *e)
 {
     return part_shared(e->control, PART_slot_usage);
 }
@@ -40,7 +40,7 @@ shared(const struct engine *e)
 bool
 slot_usage_is_on(struct engine *e)
 {
-    struct slot_usage_sh *s = shared(e);
+    struct slot_usage_sh *s = usage_shared(e);
     if (!e->cluster || !config_yes(e, PARAM_CLUSTER_SLOT_STATS_ENABLED))
         return false;
     if (!atomic_load_explicit(&s->backed, memory_order_relaxed) &&
@@ -50,7 +50,7 @@ slot_usage_is_on(struct engine *e)
 }
 
 static void
-add(_Atomic uint64_t *number, uint64_t n)
+add_relaxed(_Atomic uint64_t *number, uint64_t n)
 {
     atomic_fetch_add_explicit(number, n, memory_order_relaxed);
 }
@@ -58,23 +58,23 @@ add(_Atomic uint64_t *number, uint64_t n)
 void
 slot_usage_add(const struct cmd *c, uint64_t ns, size_t bytes_in, size_t bytes_out)
 {
-    struct slot_usage *u = &shared(c->engine)->slot[shm_table_keyslot(c->keys[0].position)];
-    add(&u->ns, ns);
-    add(&u->bytes_in, bytes_in);
-    add(&u->bytes_out, bytes_out);
+    struct slot_usage *u = &usage_shared(c->engine)->slot[shm_table_keyslot(c->keys[0].position)];
+    add_relaxed(&u->ns, ns);
+    add_relaxed(&u->bytes_in, bytes_in);
+    add_relaxed(&u->bytes_out, bytes_out);
 }
 
 const struct slot_usage *
 slot_usage_of(const struct engine *e, unsigned slot)
 {
-    return &shared(e)->slot[slot];
+    return &usage_shared(e)->slot[slot];
 }
 
 void
 slot_usage_forget(struct engine *e, unsigned slot)
 {
-    struct slot_usage *u = &shared(e)->slot[slot];
-    if (!atomic_load_explicit(&shared(e)->backed, memory_order_relaxed))
+    struct slot_usage *u = &usage_shared(e)->slot[slot];
+    if (!atomic_load_explicit(&usage_shared(e)->backed, memory_order_relaxed))
         return;
     atomic_store_explicit(&u->ns, 0, memory_order_relaxed);
     atomic_store_explicit(&u->bytes_in, 0, memory_order_relaxed);

@@ -1,8 +1,8 @@
-/* slot_usage.h - what the commands on each key slot of a cluster cost: time, and bytes of requests and
- * replies. For CLUSTER SLOT-STATS.
+/* slot_usage.h - counts the time, request bytes and reply bytes of each key slot of a cluster, for
+ * CLUSTER SLOT-STATS.
  *
- * Only with cluster-slot-stats-enabled. Then each command is timed alone, and adds to numbers that all
- * workers share; else it costs nothing.
+ * It counts only with cluster-slot-stats-enabled. Then each command is timed alone, and adds to
+ * numbers that all workers share; else it costs nothing.
  *
  * Process: workers. Locks: none. Crash: a number may miss a command.
  */
@@ -21,13 +21,13 @@ struct slot_usage_sh {
     } slot[SHM_KEYSLOTS];
 };
 
-/* Is it to be counted? False too if there is no memory for that. */
+/* Is counting on? It is off too if there is no memory for the counters. */
 bool slot_usage_is_on(struct engine *e);
 /* A command with keys has taken ns; its request and its reply had so many bytes. */
 void slot_usage_add(const struct cmd *c, uint64_t ns, size_t bytes_in, size_t bytes_out);
 /* Only while it is on. */
 const struct slot_usage *slot_usage_of(const struct engine *e, unsigned slot);
-/* The slot has another owner; or all begin at zero again. */
+/* These reset one slot's counters, when it gets another owner; or all. */
 void slot_usage_forget(struct engine *e, unsigned slot);
 void slot_usage_reset(struct engine *e);
 

@@ -1,11 +1,12 @@
-/* slowlog.h - the logs of slow commands, large requests and large replies (SLOWLOG, COMMANDLOG): for all workers, in the
- * control page.
+/* slowlog.h - the logs of slow commands, large requests and large replies (SLOWLOG, COMMANDLOG):
+ * for all workers, in the control page.
  *
- * Entries lie one behind the other in a ring of bytes, the oldest at its tail; what does not fit, or is more than
- * the parameter says, drops the oldest. An entry is written behind the head and then published by moving the head, so a
- * death in the middle leaves no half entry.
+ * Entries follow each other in a ring of bytes, the oldest at its tail. The oldest are dropped when
+ * a new one does not fit, or exceeds the configured length. A worker writes an entry past the head,
+ * and then publishes it by moving the head, so a death leaves no half entry.
  *
- * Process: workers. Locks: registry SLOWLOG, taken here; the caller may hold nothing. Crash: see above.
+ * Process: workers. Locks: registry SLOWLOG, taken here; the caller may hold nothing. Crash: see
+ * above.
  */
 #ifndef KVSTASH_OBSERVE_SLOWLOG_H
 #define KVSTASH_OBSERVE_SLOWLOG_H
@@ -46,11 +47,13 @@ struct engine;
 struct session;
 struct command_row;
 
-/* Adds a command: how many us it took, or bytes its request or reply has. Secrets among the arguments are hidden. */
+/* Adds a command: how many us it took, or bytes its request or reply has. Secrets among the
+ * arguments are hidden. */
 void slowlog_add(struct engine *e, enum slowlog_kind kind, const struct session *s,
     const struct command_row *row, int argc, const struct resp_arg *argv, uint64_t amount);
 
-/* How an entry stands in the ring, and in copies. Behind it: address, name, then each argument as a length and bytes. */
+/* An entry in the ring, and in copies. Address, name and arguments follow it, each argument as a
+ * length and bytes. */
 struct slowlog_entry {
     uint32_t bytes; /* of all */
     uint32_t argc;
@@ -66,7 +69,8 @@ uint64_t slowlog_length(struct engine *e, enum slowlog_kind kind);
 /* The time of the newest entry of slow commands; 0: there is none. */
 int64_t slowlog_last_us(struct engine *e);
 void slowlog_reset(struct engine *e, enum slowlog_kind kind);
-/* A copy of all entries, the oldest first, one behind the other; *n how many. Owned by the caller; NULL: no memory. */
+/* Copies all entries into one block, the oldest first; *n: their number. The caller frees it; NULL:
+ * no memory. */
 char *slowlog_copy(struct engine *e, enum slowlog_kind kind, size_t *n);
 
 #endif

@@ -1,7 +1,7 @@
-/* trace.c - from ticks to a record of the ring (see trace.h).
+/* trace.c - turns a request's ticks into a record of the ring (see trace.h).
  *
- * Phases are noted in ticks of the processor and told in nanoseconds from the request's beginning;
- * only that is wall time, reckoned back from now.
+ * Phases are noted in processor ticks, and reported in nanoseconds from the request's beginning.
+ * Only that beginning is wall time, computed back from now.
  */
 #include "runtime/observe/trace.h"
 
@@ -55,9 +55,9 @@ trace_slow_commit(struct engine *e)
     return done;
 }
 
-/* ---- telling --------------------------------------------------------------------------------- */
+/* ---- records ---- */
 
-/* From which ticks on the record counts. */
+/* The tick at which the record begins. */
 struct span_clock {
     uint64_t ns_per_tick, begin;
 };

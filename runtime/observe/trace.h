@@ -1,11 +1,11 @@
-/* trace.h - a traced request in its worker: when which of its phases began and ended.
+/* trace.h - records when each phase of a traced request begins and ends in its worker.
  *
- * Whether a request is traced is decided when it begins, before anything of it is measured
- * (REQUEST_TRACED); what is not pays for a look at one word. What is told goes into the worker's ring
- * (trace_ring.h): no socket, no lock, no memory. Chance takes only half of the ring, the other half
- * is for those whose clients ask for it.
+ * The worker decides whether to trace a request when it begins, before any measurement
+ * (REQUEST_TRACED). Other requests pay for testing one word. The record goes into the worker's ring
+ * (trace_ring.h), without a socket, a lock or an allocation. Random samples may fill only half of
+ * the ring; the other half is for clients that ask for a trace.
  *
- * Process: workers. Locks: none; may be called under a shard's. Crash: the request is not told.
+ * Process: workers. Locks: none; may be called under a shard's. Crash: the request's trace is lost.
  */
 #ifndef KVSTASH_OBSERVE_TRACE_H
 #define KVSTASH_OBSERVE_TRACE_H
@@ -19,16 +19,16 @@
 
 struct command_row;
 
-/* The time in ticks, if requests are traced at all; else 0. Read once for all that is read from
- * sockets together, and around the parsing of a batch: which requests are traced is not known yet,
- * and the others shall not pay for a clock. */
+/* The time in ticks if tracing is on; else 0. The worker reads it once for a batch of socket reads,
+ * and around the parsing of a batch. It does not yet know which requests are traced, and the others
+ * must not pay for a clock. */
 static inline uint64_t
 trace_clock(const struct engine *e)
 {
     return __builtin_expect(e->exec.request.traces, 0) ? ticks_now(e->control->ns_per_tick) : 0;
 }
 
-/* The session's input was taken from the socket then, */
+/* Notes when the session's input was read from the socket, */
 static inline void
 trace_read(struct session *s, uint64_t at)
 {
@@ -36,7 +36,7 @@ trace_read(struct session *s, uint64_t at)
         s->read_at = at;
 }
 
-/* and parsed from then until then. */
+/* and when it was parsed. */
 static inline void
 trace_parsed(struct session *s, uint64_t from, uint64_t to)
 {
@@ -59,13 +59,14 @@ trace_commit(struct engine *e)
     return done;
 }
 
-/* A request begins: is it traced, because chance or its client chose it? If so, it is noted in now. */
+/* Decides whether to trace a new request, which chance or its client may have chosen, and notes
+ * that in request.now. */
 void trace_begin(struct engine *e, const struct session *s, bool by_chance);
-/* The request has run; its reply stands in out from mark on. */
+/* The request has run; its reply begins at `mark` in out. */
 void trace_end(struct engine *e, struct session *s, const struct command_row *row,
     const struct resp_out *out, size_t mark);
 
-/* What the session wrote is on the disk, so that its replies may leave. */
+/* Records that the session's writes are on the disk, so that its replies may be sent. */
 void trace_tell_persisted(struct engine *e, struct session *s);
 static inline void
 trace_persisted(struct engine *e, struct session *s)

@@ -1,7 +1,7 @@
 /* trace_ring.c - rings of traced requests, and exemplars (see trace_ring.h).
  *
  * Exemplars lie in a table without chains: one that falls on another's place takes it. A reader
- * who meets the writer finds none this time.
+ * that overlaps with the writer finds none this time.
  */
 #include "runtime/observe/trace_ring.h"
 
@@ -23,7 +23,7 @@ struct trace_record_sh *
 trace_ring_room(struct trace_ring_sh *r)
 {
     uint64_t head = atomic_load_explicit(&r->head, memory_order_relaxed);
-    /* acquire: the tracer has read what it let go; pairs with trace_ring_take */
+    /* acquire: the tracer has read the records that it released; pairs with trace_ring_take */
     if (head - atomic_load_explicit(&r->tail, memory_order_acquire) < TRACE_RING)
         return &r->record[head % TRACE_RING];
     atomic_fetch_add_explicit(&r->dropped, 1, memory_order_relaxed);

@@ -1,12 +1,12 @@
-/* trace_ring.h - the way of traced requests from workers to the tracer, and the last trace of each
- * kind of request.
+/* trace_ring.h - carries traced requests from workers to the tracer, and keeps the last trace of
+ * each kind of request.
  *
  * Each worker has a ring in the control page, which it alone fills and the tracer alone empties. A
- * record is written behind the head and then published by moving the head, so a death in the middle
- * leaves no half record. Nobody waits: what finds the ring full is counted and gone.
+ * record is written past the head and then published by moving the head, so a death in the middle
+ * leaves no half record. Nobody waits: a record that finds the ring full is counted and dropped.
  *
- * The tracer keeps an exemplar for each command and range of latency, for whoever shows histograms:
- * the trace of a request that fell there.
+ * The tracer keeps an exemplar for each command and range of latency, for the histograms: the trace
+ * of a request that fell there.
  *
  * Process: workers, tracer; exporter reads exemplars. Locks: none.
  */
@@ -22,18 +22,18 @@
 
 #define TRACE_RING 512u /* records */
 #define TRACE_EXEMPLARS 1021u
-#define TRACE_STEPS                                                                                \
-    24u /* ranges of latency: up to 1.024 us, and twice as far with each; the last has no end */
+/* Ranges of latency: up to 1.024 us, and twice as far with each; the last has no end. */
+#define TRACE_STEPS 24u
 #define TRACE_CODE_MAX 32u
 #define TRACE_PEER_MAX 64u
 #define TRACE_NO_COMMAND UINT16_MAX
 
-/* What a request's time went into. */
+/* The phases of a request. */
 enum trace_phase {
     TRACE_ACCEPT,  /* its bytes were taken from the socket, and it waited for its turn */
     TRACE_PARSE,   /* with those that came together with it */
-    TRACE_PARKED,  /* put aside: a lock, memory or the log was not to be had at once */
-    TRACE_EXECUTE, /* from its look-up to its reply; has the next two in it */
+    TRACE_PARKED,  /* parked: a lock, memory or the log was not available */
+    TRACE_EXECUTE, /* from its look-up to its reply; includes the next two */
     TRACE_LOCK,    /* waited for locks that others had */
     TRACE_PERSIST, /* the commit, with its record for the append-only file; see persisted */
     TRACE_PHASES
@@ -50,7 +50,7 @@ struct trace_record_sh {
     uint64_t client;
     uint16_t command; /* its number in stats.h, or TRACE_NO_COMMAND */
     uint16_t db;
-    /* 1: only tells that the request, whose own record came before, is on the disk */
+    /* 1: it only reports that the request, whose own record came before, is on the disk */
     uint8_t persisted;
     char code[TRACE_CODE_MAX]; /* of the error that it was answered with; "": none */
     char peer[TRACE_PEER_MAX];
@@ -80,7 +80,7 @@ struct tracing_sh {
     _Atomic uint32_t rejected;
     _Atomic uint64_t chance; /* S: of a request to be traced, in 2^-32 */
     _Atomic uint64_t sent,
-        lost; /* S: requests told to the collector, and those that it did not take */
+        lost; /* S: requests sent to the collector, and those that it did not take */
     struct exemplar_sh exemplar[TRACE_EXEMPLARS];
 };
 static inline struct tracing_sh *
@@ -95,16 +95,18 @@ trace_ring_of(const struct control_sh *c, unsigned worker)
 {
     return part_of_worker(c, PART_tracing, worker);
 }
-/* Memory for the rings of all workers. False: there is none, and that was told. Process: master. */
+/* Gives the rings of all workers memory. False: there is none, which it has logged. Process:
+ * master. */
 struct shm_region;
 bool trace_ring_back(const struct shm_region *r);
 
-/* The worker: room for a record behind the head, or NULL, which is counted; then the record is published. */
+/* For the worker: returns room for a record, or NULL, which it counts. trace_ring_put then
+ * publishes the record. */
 struct trace_record_sh *trace_ring_room(struct trace_ring_sh *r);
 void trace_ring_put(struct trace_ring_sh *r);
 /* Is half of it free? If not, that is counted: a request that chance chose is not traced. */
 bool trace_ring_has_half(struct trace_ring_sh *r);
-/* The tracer: copies the oldest out. False: there is none. */
+/* For the tracer: takes the oldest record. False: there is none. */
 bool trace_ring_take(struct trace_ring_sh *r, struct trace_record_sh *record);
 
 /* Which range of latency a time falls into. */
