@@ -1,10 +1,10 @@
 /* cmd_function.c - FCALL and FUNCTION.
  *
- * A library is compiled before any lock is taken. If others have changed the libraries until the locks are
- * there, the command begins anew.
+ * A library is compiled before any lock is taken. If another process changes the libraries before
+ * the command has the locks, it runs again.
  *
- * Process: workers, loaders. Locks: function_store.h's; script_run.c takes those of the commands. Crash:
- * changes are the transaction's.
+ * Process: workers, loaders. Locks: function_store.h's; script_run.c takes those of the commands.
+ * Crash: changes are the transaction's.
  */
 #include "runtime/lua/cmd_script.h"
 
@@ -30,10 +30,10 @@ reply_error(struct cmd *c, const struct buf *text)
     cmd_error(c, "ERR %.*s", (int)buf_pending(text), buf_head(text));
 }
 
-/* ---- FCALL ----------------------------------------------------------------------------------------- */
+/* ---- FCALL ----------------------------------------------------------------------------------- */
 
 static void
-call(struct cmd *c, bool read_only)
+call_function(struct cmd *c, bool read_only)
 {
     struct script_what what = {
         .read_only = read_only, .libraries = function_store_version(c->engine)};
@@ -57,13 +57,13 @@ call(struct cmd *c, bool read_only)
 void
 cmd_fcall(struct cmd *c)
 {
-    call(c, false);
+    call_function(c, false);
 }
 
 void
 cmd_fcall_ro(struct cmd *c)
 {
-    call(c, true);
+    call_function(c, true);
 }
 
 uint64_t
@@ -78,11 +78,12 @@ cmd_fcall_declared(struct engine *e, int argc, const struct resp_arg *argv)
     return !f ? 0 : f->flags & SCRIPT_NO_WRITES ? CMD_READONLY : CMD_WRITE;
 }
 
-/* ---- changes --------------------------------------------------------------------------------------- */
+/* ---- changes --------------------------------------------------------------------------------- */
 
-/* Takes the locks. False: tx->want; maybe because others have changed libraries since this version. */
+/* Takes the locks. False: tx->want; maybe because others have changed libraries since this
+ * version. */
 static bool
-enter(struct cmd *c, uint64_t version)
+enter_at_version(struct cmd *c, uint64_t version)
 {
     if (!function_store_enter(c))
         return false;
@@ -93,7 +94,7 @@ enter(struct cmd *c, uint64_t version)
 }
 
 static bool
-put(struct cmd *c, const struct function_library *l)
+store_library(struct cmd *c, const struct function_library *l)
 {
     return function_store_put(c, l->name, strlen(l->name), l->code, l->len);
 }
@@ -128,7 +129,7 @@ refuses_name(struct cmd *c, const struct function_library *l)
     return false;
 }
 
-/* The place of the text, behind the options; 0: an error was replied. */
+/* Returns the index of the text, after the options; 0: an error was replied. */
 static int
 read_options(struct cmd *c, bool *replace)
 {
@@ -161,7 +162,7 @@ cmd_function_load(struct cmd *c)
         reply_error(c, &error);
     } else {
         f->version = 0; /* the store has yet to get it */
-        if (!refuses_name(c, l) && enter(c, version) && put(c, l)) {
+        if (!refuses_name(c, l) && enter_at_version(c, version) && store_library(c, l)) {
             functions_keep_up(c->engine);
             c->dirty++;
             resp_out_bulk_str(c->out, l->name);
@@ -212,7 +213,7 @@ cmd_function_flush(struct cmd *c)
     resp_out_ok(c->out);
 }
 
-/* ---- DUMP and RESTORE ------------------------------------------------------------------------------- */
+/* ---- DUMP and RESTORE ------------------------------------------------------------------------ */
 
 void
 cmd_function_dump(struct cmd *c)
@@ -279,15 +280,15 @@ load_next(struct rdb_read *r, struct function_set *set, const struct function_lo
 
 /* Puts the libraries of a payload in the store. */
 static void
-restore(struct cmd *c, const struct function_set *set, enum policy policy, uint64_t version)
+store_payload(struct cmd *c, const struct function_set *set, enum policy policy, uint64_t version)
 {
     for (const struct function_library *l = set->first; l; l = l->next)
         if (refuses_name(c, l))
             return;
-    if (!enter(c, version) || (policy == FLUSH && !function_store_flush(c)))
+    if (!enter_at_version(c, version) || (policy == FLUSH && !function_store_flush(c)))
         return;
     for (const struct function_library *l = set->first; l; l = l->next)
-        if (!put(c, l))
+        if (!store_library(c, l))
             return;
     c->dirty++;
     resp_out_ok(c->out);
@@ -317,14 +318,14 @@ cmd_function_restore(struct cmd *c)
     while (ok && rdb_read_left(&r) > 0)
         ok = load_next(&r, &set, &with, &error);
     if (ok && (policy == FLUSH || function_set_may_join(&f->set, &set, policy == REPLACE, &error)))
-        restore(c, &set, policy, version);
+        store_payload(c, &set, policy, version);
     else
         reply_error(c, &error);
     function_set_clear(&set);
     buf_destroy(&error);
 }
 
-/* ---- what there is ----------------------------------------------------------------------------------- */
+/* ---- LIST ---- */
 
 static void
 reply_function(struct cmd *c, const struct function *f)
@@ -393,7 +394,7 @@ read_list_options(struct cmd *c, struct list_options *o)
     return true;
 }
 
-/* Adds a text with its letters in lower case: patterns of names hold for either. */
+/* Appends a text in lower case, because patterns of names ignore case. */
 static void
 add_lower(struct buf *to, const char *text, size_t len)
 {
@@ -402,7 +403,7 @@ add_lower(struct buf *to, const char *text, size_t len)
 }
 
 static bool
-is_asked(struct cmd *c, const struct list_options *o, const struct function_library *l)
+matches_pattern(struct cmd *c, const struct list_options *o, const struct function_library *l)
 {
     struct buf text;
     if (!o->pattern)
@@ -427,7 +428,7 @@ cmd_function_list(struct cmd *c)
         return;
     struct resp_deferred place = resp_out_deferred_begin(c->out);
     for (const struct function_library *l = function_set_sorted(&f->set); l; l = l->next) {
-        if (!is_asked(c, &o, l))
+        if (!matches_pattern(c, &o, l))
             continue;
         reply_library(c, l, o.with_code);
         shown++;
@@ -435,7 +436,7 @@ cmd_function_list(struct cmd *c)
     resp_out_deferred_array(c->out, place, shown);
 }
 
-/* ---- what runs ----------------------------------------------------------------------------------------- */
+/* ---- STATS and KILL ---- */
 
 /* The next word of a call, at *at. */
 static void

@@ -1,6 +1,7 @@
 /* cmd_script.c - EVAL, EVALSHA and SCRIPT.
  *
- * Process: workers, loaders. Locks: script_run.c takes those of the commands. Crash: the transaction's.
+ * Process: workers, loaders. Locks: script_run.c takes those of the commands. Crash: the
+ * transaction's.
  */
 #include "runtime/lua/cmd_script.h"
 
@@ -36,15 +37,15 @@ find_script(struct cmd *c, struct script_engine *s, bool by_sha, char sha[SCRIPT
 
 /* Lets other workers know the text, in the script's own transaction. */
 static void
-share(struct cmd *c, const char sha[SCRIPT_SHA])
+store_script(struct cmd *c, const char sha[SCRIPT_SHA])
 {
     if (c->tx->active || shm_tx_begin(c->tx))
         (void)script_store_put(
-            c->engine, sha, cmd_arg(c, 1), cmd_arg_len(c, 1)); /* a failure stands in tx->want */
+            c->engine, sha, cmd_arg(c, 1), cmd_arg_len(c, 1)); /* tx->want reports a failure */
 }
 
 static void
-eval(struct cmd *c, bool by_sha, bool read_only)
+run_eval(struct cmd *c, bool by_sha, bool read_only)
 {
     struct script_what what = {.eval = true, .read_only = read_only};
     if (c->session->flags & SESSION_DEBUGS) {
@@ -69,31 +70,31 @@ eval(struct cmd *c, bool by_sha, bool read_only)
     bool shared = by_sha || script_is_shared(c, script);
     bool ran = script_run(c, s, &what);
     if (!shared && (ran || c->tx->want == SHM_WANT_NOTHING))
-        share(c, what.name);
+        store_script(c, what.name);
 }
 
 void
 cmd_eval(struct cmd *c)
 {
-    eval(c, false, false);
+    run_eval(c, false, false);
 }
 
 void
 cmd_eval_ro(struct cmd *c)
 {
-    eval(c, false, true);
+    run_eval(c, false, true);
 }
 
 void
 cmd_evalsha(struct cmd *c)
 {
-    eval(c, true, false);
+    run_eval(c, true, false);
 }
 
 void
 cmd_evalsha_ro(struct cmd *c)
 {
-    eval(c, true, true);
+    run_eval(c, true, true);
 }
 
 /* The text stays known: a library that has sent it once goes on with EVALSHA, and inside MULTI it
@@ -105,10 +106,10 @@ cmd_eval_remains(struct cmd *c)
     struct script_engine *s = script_engine_of(c);
     struct script_compiled *script = s ? find_script(c, s, false, sha) : NULL;
     if (script && !script_is_shared(c, script))
-        share(c, sha);
+        store_script(c, sha);
 }
 
-/* ---- before they run ------------------------------------------------------------------------------ */
+/* ---- before they run ------------------------------------------------------------------------- */
 
 /* Only a script with a first line of "#!" declares whether it writes. */
 static uint64_t
@@ -153,7 +154,7 @@ cmd_evalsha_declared(struct engine *e, int argc, const struct resp_arg *argv)
     return declared;
 }
 
-/* ---- SCRIPT --------------------------------------------------------------------------------------- */
+/* ---- SCRIPT ---------------------------------------------------------------------------------- */
 
 void
 cmd_script_load(struct cmd *c)
@@ -214,8 +215,8 @@ cmd_script_kill(struct cmd *c)
     script_kill(c, true);
 }
 
-/* Whoever asks for the debugger expects the next scripts to be trials, which may be taken back. redis-cli --ldb
- * passes over the refusal, so they are refused too. */
+/* A client that asks for the debugger expects its next scripts to be trials that can be undone.
+ * redis-cli --ldb ignores the refusal, so those scripts are refused too. */
 void
 cmd_script_debug(struct cmd *c)
 {

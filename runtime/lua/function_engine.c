@@ -1,4 +1,4 @@
-/* function_engine.c - see function_engine.h. */
+/* function_engine.c - compiles the store's libraries in this process (see function_engine.h). */
 #include "runtime/lua/function_engine.h"
 
 #include <stdlib.h>
@@ -9,7 +9,7 @@
 #include "runtime/server/restoring.h"
 
 static void
-tell_functions(struct engine *e)
+report_functions(struct engine *e)
 {
     if (e->functions)
         script_engine_tell(e, &e->functions->script);
@@ -24,7 +24,7 @@ tidy_functions(struct engine *e)
 }
 
 static void
-undone(struct cmd *c)
+on_transaction_undone(struct cmd *c)
 {
     if (!c->engine->functions)
         return;
@@ -46,20 +46,20 @@ const struct part part_functions = {.name = "functions",
     .shared = sizeof(struct restoring_sh),
     .start = restoring_start,
     .inherit = function_store_find_mark,
-    .turn = tell_functions,
+    .turn = report_functions,
     .regular = tidy_functions,
     .close = functions_close,
-    .undone = undone,
+    .undone = on_transaction_undone,
     .rolled_back = functions_undone,
     .db_flushed = db_flushed};
 
 #define NO_MEMORY "out of process memory for functions"
 
-/* ---- their Lua ----------------------------------------------------------------------------------- */
+/* ---- the Lua state ---- */
 
-/* Gives the libraries up, with their Lua. */
+/* Frees the libraries and their Lua state. */
 static void
-forget(struct functions *f)
+drop_libraries(struct functions *f)
 {
     if (!script_engine_has_begun(&f->script))
         return;
@@ -74,7 +74,7 @@ functions_close(struct engine *e)
     struct functions *f = e->functions;
     if (!f)
         return;
-    forget(f);
+    drop_libraries(f);
     buf_destroy(&f->script.reply);
     buf_destroy(&f->script.log);
     buf_destroy(&f->script.calls.notes);
@@ -88,7 +88,7 @@ functions_loader(struct engine *e, int64_t limit_ms)
     return (struct function_loader){&e->functions->script, e->region, limit_ms};
 }
 
-/* ---- as the store has them ------------------------------------------------------------------------- */
+/* ---- reading the store ---- */
 
 /* The next text; false: that was all. */
 static bool
@@ -102,9 +102,9 @@ next_text(const struct buf *texts, size_t *at, const char **code, size_t *len)
     return true;
 }
 
-/* Makes the set that of the texts. */
+/* Makes the set match the texts. */
 static bool
-follow(struct engine *e, const struct buf *texts, struct buf *error)
+sync_set_with_texts(struct engine *e, const struct buf *texts, struct buf *error)
 {
     struct functions *f = e->functions;
     struct function_loader with = functions_loader(e, 0);
@@ -134,16 +134,16 @@ read_store(struct engine *e, struct buf *error)
     struct functions *f = e->functions;
     struct buf texts;
     uint64_t version = function_store_version(e);
-    size_t said = f->script.log.len; /* who loaded the libraries has said it */
+    size_t said = f->script.log.len; /* the first load has logged these lines */
     buf_init(&texts);
     bool ok = function_store_copy(e, &texts);
     if (!ok)
         buf_append_str(error, NO_MEMORY);
     else
-        ok = follow(e, &texts, error);
+        ok = sync_set_with_texts(e, &texts, error);
     buf_truncate(&f->script.log, said);
     buf_destroy(&texts);
-    /* what a transaction under way has changed may be undone */
+    /* The running transaction's changes may be undone. */
     f->version = ok && !shm_tx_holds(&e->tx, shm_region_common(e->region)) ? version : 0;
     return ok;
 }
@@ -156,15 +156,13 @@ functions_open(struct engine *e, bool fresh, struct buf *error)
     struct functions *f = e->functions;
     if (f)
         f->script.functions = true;
-    if (f &&
-        f->script
-            .run) /* who asks while a function runs gets those that there were at its beginning */
+    if (f && f->script.run) /* a running function keeps the libraries of its start */
         return f;
     if (f && !shm_tx_holds(&e->tx, shm_region_common(e->region)))
         f->changed = false;
     bool current = fresh || (f && f->version == function_store_version(e));
     if (f && !current && function_store_count(e) == 0)
-        forget(f);
+        drop_libraries(f);
     if (f)
         script_engine_make_room(&f->script);
     if (!f || (!script_engine_has_begun(&f->script) && !script_engine_begin(e, &f->script))) {
@@ -180,7 +178,7 @@ functions_tidy(struct engine *e)
     struct functions *f = e->functions;
     if (f && !f->script.run && f->version != function_store_version(e) &&
         function_store_count(e) == 0)
-        forget(f);
+        drop_libraries(f);
 }
 
 struct function_set *

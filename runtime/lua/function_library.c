@@ -1,9 +1,10 @@
-/* function_library.c - see function_library.h.
+/* function_library.c - loads libraries into a set (see function_library.h).
  *
- * A text is compiled and run in Lua, where it tells its functions (function_register.c).
+ * A text is compiled and run in Lua, where it registers its functions (function_register.c).
  *
  * Source: redis-server's documentation of functions, and what version 7.0.15 answers.
- * Process: workers, loaders. Locks: none. Fails: see function_library.h; want of memory is an error too.
+ * Process: workers, loaders. Locks: none. Fails: see function_library.h; lack of memory is an error
+ * too.
  */
 #include "runtime/lua/function_library.h"
 
@@ -23,7 +24,7 @@
     "character long"
 #define NO_MEMORY "out of process memory for functions"
 
-/* ---- the set ----------------------------------------------------------------------------------- */
+/* ---- the set --------------------------------------------------------------------------------- */
 
 /* Names are the same in either case. */
 static uint64_t
@@ -92,9 +93,9 @@ free_library(struct function_library *l)
     free(l);
 }
 
-/* A library comes (1) or goes (-1). */
+/* Counts a library that is added (1) or removed (-1). */
 static void
-count(struct function_set *set, const struct function_library *l, int change)
+count_library(struct function_set *set, const struct function_library *l, int change)
 {
     struct function_count *of = &set->counts[l->vm->ops->version];
     of->libraries += (size_t)change;
@@ -105,7 +106,7 @@ count(struct function_set *set, const struct function_library *l, int change)
 static void
 unlink_library(struct function_set *set, struct function_library *l)
 {
-    count(set, l, -1);
+    count_library(set, l, -1);
     *(l->prev ? &l->prev->next : &set->first) = l->next;
     if (l->next)
         l->next->prev = l->prev;
@@ -139,13 +140,13 @@ link_library(struct function_set *set, struct function_library *l)
         l->next->prev = l;
     set->first = l;
     set->sorted = false;
-    count(set, l, 1);
+    count_library(set, l, 1);
     return true;
 }
 
 /* Merges two lists in the order of names. */
 static struct function_library *
-merge(struct function_library *a, struct function_library *b)
+merge_by_name(struct function_library *a, struct function_library *b)
 {
     struct function_library *first = NULL, **end = &first;
     while (a && b) {
@@ -170,11 +171,11 @@ function_set_sorted(struct function_set *set)
         next = l->next;
         l->next = NULL;
         for (; part[i]; part[i++] = NULL)
-            l = merge(part[i], l);
+            l = merge_by_name(part[i], l);
         part[i] = l;
     }
     for (unsigned i = 0; i < sizeof part / sizeof part[0]; i++)
-        all = merge(part[i], all);
+        all = merge_by_name(part[i], all);
     set->first = all;
     for (struct function_library *l = all; l; prev = l, l = l->next)
         l->prev = prev;
@@ -200,8 +201,8 @@ function_set_clear(struct function_set *set)
     *set = (struct function_set){0};
 }
 
-/* Are there no functions of l's names in the set, but in libraries that give way: one, or those that
- * have the names of `more`? */
+/* Are l's function names free in the set? Libraries that will be replaced do not count: `old`, and
+ * those with the names of `more`. */
 static bool
 is_unique(const struct function_set *set, const struct function_library *l,
     const struct function_library *old, const struct function_set *more, struct buf *error)
@@ -232,7 +233,7 @@ function_set_may_join(const struct function_set *set, const struct function_set 
     return true;
 }
 
-/* ---- a library's functions ------------------------------------------------------------------------ */
+/* ---- a library's functions ------------------------------------------------------------------- */
 
 static bool
 is_name(const char *name, size_t len)
@@ -269,9 +270,9 @@ function_loading_add(struct function_loading *job, const char *name, size_t len,
     return f;
 }
 
-/* ---- a text -------------------------------------------------------------------------------------- */
+/* ---- a text ---------------------------------------------------------------------------------- */
 
-/* One word behind the engine's name. False: *error. */
+/* Checks one word after the engine's name. False: *error. */
 static bool
 read_option(const struct resp_arg *word, const struct resp_arg *name, struct buf *error)
 {
@@ -347,7 +348,7 @@ read_head(const char *code, size_t len, struct script_head *head, struct buf *er
 }
 
 static void
-look(struct script_vm *vm)
+check_load_timeout(struct script_vm *vm)
 {
     const struct function_loading *job = vm->owner->loading;
     shm_region_progress(job->region);
@@ -365,7 +366,7 @@ run_text(struct function_loading *job, int function)
         vm->owner->loading; /* DEBUG can let functions load libraries */
     script_look outer_look = vm->look;
     vm->owner->loading = job;
-    vm->look = look;
+    vm->look = check_load_timeout;
     vm->ops->load_library(vm, function);
     vm->look = outer_look;
     vm->stopped = false;

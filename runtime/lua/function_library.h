@@ -1,8 +1,8 @@
-/* function_library.h - libraries of functions as one process has compiled them.
+/* function_library.h - compiles libraries of functions, and keeps a process's set of them.
  *
  * A library's text is run once, in an environment that has nothing but redis.register_function,
- * redis.log and Redis's version, and so tells its functions. From then on its functions see the same
- * globals as scripts do, but for KEYS and ARGV, which they get as arguments.
+ * redis.log and Redis's version, and so registers its functions. From then on its functions see the
+ * same globals as scripts do, except KEYS and ARGV, which they get as arguments.
  *
  * A set is what FUNCTION LIST shows: libraries by name, and all their functions by name in either
  * case, each once. To add or remove one takes the same time however many there are. Private memory,
@@ -37,7 +37,7 @@ struct function_library {
     struct function *first, *last;
     struct script_vm *vm; /* where it was compiled */
     uint64_t seen;        /* function_engine.c's */
-    char *name;           /* behind the code */
+    char *name;           /* follows the code */
     size_t len;
     char code[]; /* the whole text */
 };
@@ -57,12 +57,12 @@ struct function_set { /* all zero: empty */
 /* Where texts are run, and for how long. */
 struct function_loader {
     struct script_engine *engine;
-    const struct shm_region *region; /* that this process makes progress is told there */
+    const struct shm_region *region; /* the process reports its progress there */
     int64_t limit_ms;                /* 0: as long as it takes */
 };
 
-/* Compiles a text and adds the library; one of the same name gives way if `replace` is true. NULL:
- * *error. */
+/* Compiles a text and adds the library; one of the same name is replaced if `replace` is true.
+ * NULL: *error. */
 struct function_library *function_set_load(struct function_set *set,
     const struct function_loader *with, const char *code, size_t len, bool replace,
     struct buf *error);
@@ -77,7 +77,8 @@ struct function_library *function_set_library(
 struct function_library *function_set_text(
     const struct function_set *set, const char *code, size_t len);
 struct function *function_set_find(const struct function_set *set, const char *name, size_t len);
-/* Could the libraries of `more` join the set? Those of the same name give way if `replace` is true. */
+/* Could the libraries of `more` join the set? Those of the same name are replaced if `replace` is
+ * true. */
 bool function_set_may_join(const struct function_set *set, const struct function_set *more,
     bool replace, struct buf *error);
 
@@ -90,7 +91,8 @@ struct function_loading {
     struct buf *error;
     int64_t until_ns; /* 0: as long as it takes */
 };
-/* Adds a function to the library, which owns it from then on. NULL: *wrong tells why, in Redis's words. */
+/* Adds a function to the library, which owns it from then on. NULL: *wrong has the reason, in
+ * Redis's words. */
 struct function *function_loading_add(
     struct function_loading *job, const char *name, size_t len, const char **wrong);
 

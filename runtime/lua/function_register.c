@@ -1,10 +1,12 @@
 /* function_register.c - redis.register_function, and the text of a library that calls it.
  *
- * Each text has a table of globals of its own, which all its functions share: a view (script_libs.h). While
- * the text runs it shows the environment for loading; afterwards it shows what scripts see.
+ * Each text has a table of globals of its own, which all its functions share: a view
+ * (script_libs.h). While the text runs it shows the environment for loading; afterwards it shows
+ * what scripts see.
  *
  * Source: redis-server's documentation of functions, and what version 7.0.15 answers.
- * Process: workers, loaders. Locks: none. Fails: see function_library.h; want of memory is an error too.
+ * Process: workers, loaders. Locks: none. Fails: see function_library.h; lack of memory is an error
+ * too.
  */
 #include "runtime/lua/function_register.h"
 
@@ -28,14 +30,14 @@ loading_of(lua_State *lua)
 }
 
 static _Noreturn void
-raise(lua_State *lua, const char *text)
+raise_error(lua_State *lua, const char *text)
 {
     script_reply_push_error(lua, text, strlen(text));
     lua_error(lua);
     never_reached("lua_error jumps");
 }
 
-/* What it is called with: places on the stack, 0: not given. */
+/* The arguments of redis.register_function, as stack indexes; 0: not given. */
 struct registration {
     int name, description, callback;
     uint32_t flags;
@@ -58,7 +60,7 @@ read_flags(lua_State *lua)
     for (int i = 1; lua_rawgeti(lua, -1, i), !lua_isnil(lua, -1); i++) {
         uint32_t flag = lua_isstring(lua, -1) ? flag_of(lua_tostring(lua, -1)) : 0;
         if (!flag)
-            raise(lua, "unknown flag given");
+            raise_error(lua, "unknown flag given");
         flags |= flag;
         lua_pop(lua, 1);
     }
@@ -70,7 +72,7 @@ static int
 read_text(lua_State *lua, const char *error)
 {
     if (!lua_isstring(lua, -1))
-        raise(lua, error);
+        raise_error(lua, error);
     return lua_gettop(lua);
 }
 
@@ -86,17 +88,18 @@ read_named(lua_State *lua, const char *name, struct registration *r)
             lua, "description argument given to redis.register_function must be a string");
     } else if (strcasecmp(name, "callback") == 0) {
         if (!lua_isfunction(lua, -1))
-            raise(lua, "callback argument given to redis.register_function must be a function");
+            raise_error(
+                lua, "callback argument given to redis.register_function must be a function");
         r->callback = lua_gettop(lua);
     } else if (strcasecmp(name, "flags") == 0) {
         if (!lua_istable(lua, -1))
-            raise(lua,
+            raise_error(lua,
                 "flags argument to redis.register_function must be a table representing function "
                 "flags");
         r->flags = read_flags(lua);
         return false;
     } else {
-        raise(lua, "unknown argument given to redis.register_function");
+        raise_error(lua, "unknown argument given to redis.register_function");
     }
     return true;
 }
@@ -105,16 +108,16 @@ static void
 read_table(lua_State *lua, struct registration *r)
 {
     if (!lua_istable(lua, 1))
-        raise(lua,
+        raise_error(lua,
             "calling redis.register_function with a single argument is only applicable to Lua "
             "table "
             "(representing named arguments).");
     lua_pushnil(lua);
     while (lua_next(lua, 1)) {
         if (!lua_isstring(lua, -2))
-            raise(lua, "named argument key given to redis.register_function is not a string");
+            raise_error(lua, "named argument key given to redis.register_function is not a string");
         luaL_checkstack(lua, 4, "too many arguments");
-        lua_pushvalue(lua, -2); /* its text may be made here, the key stays for the next one */
+        lua_pushvalue(lua, -2); /* lua_tostring may convert the copy; lua_next needs the key */
         const char *name = lua_tostring(lua, -1);
         lua_insert(lua, -3); /* text, key, value */
         if (read_named(lua, name, r))
@@ -123,29 +126,29 @@ read_table(lua_State *lua, struct registration *r)
             lua_pop(lua, 1);
     }
     if (!r->name)
-        raise(lua, "redis.register_function must get a function name argument");
+        raise_error(lua, "redis.register_function must get a function name argument");
     if (!r->callback)
-        raise(lua, "redis.register_function must get a callback argument");
+        raise_error(lua, "redis.register_function must get a callback argument");
 }
 
 static void
 read_pair(lua_State *lua, struct registration *r)
 {
     if (!lua_isstring(lua, 1))
-        raise(lua, "first argument to redis.register_function must be a string");
+        raise_error(lua, "first argument to redis.register_function must be a string");
     if (!lua_isfunction(lua, 2))
-        raise(lua, "second argument to redis.register_function must be a function");
+        raise_error(lua, "second argument to redis.register_function must be a function");
     r->name = 1;
     r->callback = 2;
 }
 
 static void
-describe(lua_State *lua, struct function *f, int at)
+copy_description(lua_State *lua, struct function *f, int at)
 {
     const char *text = lua_tolstring(lua, at, &f->description_len);
     f->description = malloc(f->description_len + 1);
     if (!f->description)
-        raise(lua, "out of process memory for functions");
+        raise_error(lua, "out of process memory for functions");
     memcpy(f->description, text, f->description_len);
 }
 
@@ -157,9 +160,9 @@ register_function(lua_State *lua)
     size_t len;
     struct function_loading *job = loading_of(lua);
     if (!job)
-        raise(lua, "redis.register_function can only be called on FUNCTION LOAD command");
+        raise_error(lua, "redis.register_function can only be called on FUNCTION LOAD command");
     if (n < 1 || n > 2)
-        raise(lua, "wrong number of arguments to redis.register_function");
+        raise_error(lua, "wrong number of arguments to redis.register_function");
     if (n == 1)
         read_table(lua, &r);
     else
@@ -168,16 +171,16 @@ register_function(lua_State *lua)
     const char *wrong;
     struct function *f = function_loading_add(job, name, len, &wrong);
     if (!f)
-        raise(lua, wrong);
+        raise_error(lua, wrong);
     f->flags = r.flags;
     if (r.description)
-        describe(lua, f, r.description);
+        copy_description(lua, f, r.description);
     lua_pushvalue(lua, r.callback);
     f->ref = luaL_ref(lua, LUA_REGISTRYINDEX);
     return 0;
 }
 
-/* What of the table `redis` there is for a text that is loaded. */
+/* The fields of the table `redis` that a text sees while it loads. */
 static const char *const shared[] = {"log", "LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING",
     "REDIS_VERSION", "REDIS_VERSION_NUM"};
 
@@ -205,7 +208,7 @@ function_register_open(lua_State *lua)
     script_vm_keep(lua, &environment);
 }
 
-/* ---- a text -------------------------------------------------------------------------------------- */
+/* ---- a text ---------------------------------------------------------------------------------- */
 
 /* Runs the chunk at 1. */
 static int
@@ -224,7 +227,7 @@ run_text(lua_State *lua)
 
 /* The error on top, in Redis's words. */
 static void
-tell_error(lua_State *lua, struct buf *error)
+append_register_error(lua_State *lua, struct buf *error)
 {
     buf_append_str(error, "Error registering functions: ");
     if (lua_istable(lua, -1)) { /* its text begins with a code */
@@ -248,7 +251,7 @@ load_library(lua_State *lua)
     if (script_vm_of(lua)->stopped)
         buf_append_str(job->error, "Error registering functions: ERR FUNCTION LOAD timeout");
     else if (status != 0)
-        tell_error(lua, job->error);
+        append_register_error(lua, job->error);
     else if (!job->library->first)
         buf_append_str(job->error, "No functions registered");
     return 0;

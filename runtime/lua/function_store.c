@@ -1,4 +1,7 @@
-/* function_store.c - see function_store.h. A library is an entry like a string key's: its name and its text. */
+/* function_store.c - reads and writes the stored libraries (see function_store.h).
+ *
+ * A library is an entry like a string key's: its name and its text.
+ */
 #include "runtime/lua/function_store.h"
 
 #include "lib/format/move_record.h"
@@ -86,7 +89,7 @@ time_of_record(const char *code, size_t len)
     return has_time ? (uint64_t)record.time_ms : MOVING_NO_TIME;
 }
 
-/* The library of this name has come with this code, or has gone (NULL). */
+/* The library of this name was stored with this code, or deleted (NULL). */
 static bool
 note_reserved(struct cmd *c, const char *name, size_t len, const char *code, size_t code_len)
 {
@@ -155,9 +158,10 @@ function_store_enter(struct cmd *c)
     return cmd_enter_all(c) && channels_enter(c->engine);
 }
 
-/* Looks a library up for a change. Nobody hears of such keys, so the events are to be given back. */
+/* Looks a library up for a change. It turns keyspace events off, and returns them for the caller to
+ * restore. */
 static uint32_t
-find(struct cmd *c, const char *name, size_t len, struct key_ref *ref)
+find_for_write(struct cmd *c, const char *name, size_t len, struct key_ref *ref)
 {
     uint32_t events = c->engine->exec.events;
     c->engine->exec.events = 0;
@@ -171,7 +175,7 @@ put_text(struct cmd *c, const char *name, size_t len, const char *code, size_t c
 {
     struct key_ref ref;
     struct string_plan plan;
-    uint32_t events = find(c, name, len, &ref);
+    uint32_t events = find_for_write(c, name, len, &ref);
     type_string_plan_raw(&plan, code, code_len, type_string_key_part(len));
     bool ok = c->tx->want == SHM_WANT_NOTHING && keyspace_put_string(c, &ref, &plan, -1);
     c->engine->exec.events = events;
@@ -215,7 +219,7 @@ function_store_get(struct cmd *c, enum reserved_id id, struct buf *code)
     const char *name = reserved_rows[id].name;
     struct key_ref ref;
     struct string_view v;
-    c->engine->exec.events = find(c, name, strlen(name), &ref);
+    c->engine->exec.events = find_for_write(c, name, strlen(name), &ref);
     if (c->tx->want != SHM_WANT_NOTHING || !keyspace_found(&ref))
         return c->tx->want == SHM_WANT_NOTHING;
     type_string_view(&v, c->engine->region, ref.place.entry);
@@ -232,14 +236,15 @@ bool
 function_store_delete(struct cmd *c, const char *name, size_t len, bool *found)
 {
     struct key_ref ref;
-    uint32_t events = find(c, name, len, &ref);
+    uint32_t events = find_for_write(c, name, len, &ref);
     *found = keyspace_found(&ref);
     bool ok = c->tx->want == SHM_WANT_NOTHING && (!*found || keyspace_delete(c, &ref));
     c->engine->exec.events = events;
     return ok && note_reserved(c, name, len, NULL, 0);
 }
 
-/* The reserved libraries come back unchanged, so the control page and the users stay as they are. */
+/* The reserved libraries come back unchanged, so the control page and the users stay as they
+ * are. */
 bool
 function_store_flush(struct cmd *c)
 {
@@ -362,7 +367,7 @@ function_store_copy_receipts(struct engine *e, struct restore_receipts *receipts
 }
 
 static void
-copy_one(void *arg, uint64_t position, struct shm_place *place)
+copy_visible_text(void *arg, uint64_t position, struct shm_place *place)
 {
     const struct copy *copy = arg;
     struct string_view v;
@@ -379,7 +384,7 @@ function_store_copy(struct engine *e, struct buf *texts)
 {
     struct copy copy = {.region = e->region, .texts = texts};
     channels_lock(e);
-    visit_all(e->region, copy_one, &copy);
+    visit_all(e->region, copy_visible_text, &copy);
     channels_unlock(e);
     return !buf_failed(texts);
 }

@@ -1,13 +1,13 @@
-/* function_store.h - the texts of libraries of functions, by name: loaded by one worker, called by all.
+/* function_store.h - stores the texts of libraries of functions by name, for all workers.
  *
- * They lie in a tree of each shard that is kept, saved and checked as a database is and that no client
- * can select. So they outlive workers and, with the region, the server; snapshots and files have those
- * of one moment.
+ * They lie in a tree of each shard that is kept, saved and checked as a database is and that no
+ * client can select. So they outlive workers and, with the region, the server; snapshots and files
+ * have those of one moment.
  *
- * Who changes them holds the shards and, behind these, the lock CHANNELS; who reads them holds only that
- * one, which can be taken at any time.
+ * A writer takes the shards, and then the lock CHANNELS. A reader needs only CHANNELS, which it can
+ * take at any time.
  *
- * Process: workers, loaders. Locks: as said. Crash: class T. Fails: false with tx->want.
+ * Process: workers, loaders. Locks: see above. Crash: class T. Fails: false with tx->want.
  */
 #ifndef KVSTASH_LUA_FUNCTION_STORE_H
 #define KVSTASH_LUA_FUNCTION_STORE_H
@@ -16,8 +16,8 @@
 #include "lib/format/restore_receipts.h"
 #include "runtime/call/cmd.h"
 
-/* Raised by each change, before it is committed: who has read the libraries under a version reads them
- * again under another one. Never 0. */
+/* Each change raises it before its commit. A process that has read the libraries under another
+ * version must read them again. Never 0. */
 uint64_t function_store_version(const struct engine *e);
 /* The region was wiped, with all libraries. */
 void function_store_wiped(struct engine *e);
@@ -36,15 +36,16 @@ bool function_store_get_receipts(struct cmd *c, struct restore_receipts *receipt
 bool function_store_put_receipts(struct cmd *c, const struct restore_receipts *receipts);
 /* Fills an empty buffer with the library of that name, if the store has it. */
 bool function_store_get(struct cmd *c, enum reserved_id id, struct buf *code);
-/* A worker calls it before it serves: a control page that another program has left does not tell
+/* A worker calls it before it serves: a control page that another program has left does not record
  * whether the store has the mark, receipts or users. Takes CHANNELS. */
 void function_store_find_mark(struct engine *e);
 
 /* Outside a transaction. Takes CHANNELS. */
 void function_store_copy_receipts(struct engine *e, struct restore_receipts *receipts);
-/* The same for the code of any reserved library; `code` stays empty without it. False: no memory. */
+/* The same for the code of any reserved library; `code` stays empty without it. False: no
+ * memory. */
 bool function_store_copy_reserved(struct engine *e, enum reserved_id id, struct buf *code);
-/* Appends all texts but the hidden ones, each behind its length (a size_t). False: no memory. */
+/* Appends all texts but the hidden ones, each after its length (a size_t). False: no memory. */
 bool function_store_copy(struct engine *e, struct buf *texts);
 /* How many there are, without the hidden ones. */
 uint64_t function_store_count(const struct engine *e);

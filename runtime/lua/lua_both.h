@@ -1,7 +1,8 @@
-/* lua_both.h - the headers of that version of Lua for which a file is compiled, and one name for what 5.1 and 5.3 name otherwise.
+/* lua_both.h - includes the version of Lua for which a file is compiled, and hides the differences
+ * between the C APIs of 5.1 and 5.3.
  *
- * Included by the files that are compiled for both (script_ops.h). Where versions differ in what scripts see, there are files for
- * one version each: script_dialect.c, script_dialect53.c.
+ * Included by the files that are compiled for both (script_ops.h). Where versions differ in what
+ * scripts see, there are files for one version each: script_dialect.c, script_dialect53.c.
  */
 #ifndef KVSTASH_LUA_LUA_BOTH_H
 #define KVSTASH_LUA_LUA_BOTH_H
@@ -17,12 +18,13 @@
 
 #if LUA_VERSION_NUM == 501
 
-#define SCRIPT_OPS script_ops_51 /* the table that these files end in */
+#define SCRIPT_OPS script_ops_51 /* the table that these files export */
 #define SCRIPT_VERSION SCRIPT_LUA51
 #define SCRIPT_ENGINE "LUA"
 #define lua_pushglobaltable(lua) lua_pushvalue(lua, LUA_GLOBALSINDEX)
 
-/* Calls the function with the pointer; an error's value is on top then. It takes no memory of its own. */
+/* Calls the function with the pointer; an error's value is on top then. It takes no memory of its
+ * own. */
 static inline int
 lua_both_protect(lua_State *lua, lua_CFunction function, void *arg)
 {
@@ -43,7 +45,8 @@ lua_both_set_globals_of(lua_State *lua, int index)
     lua_setfenv(lua, index);
 }
 
-/* Gives the chunk on top its globals back: a script of 5.3 may have put others in their place (_ENV = {}). */
+/* Gives the chunk on top its globals back: a script of 5.3 may have put others in their place (_ENV
+ * = {}). */
 static inline void
 lua_both_renew_globals(lua_State *lua)
 {
@@ -162,7 +165,7 @@ lua_both_push_whole(lua_State *lua, int64_t number)
 
 #endif
 
-/* The number at the index without what is behind its point, as C cuts it. */
+/* The number at the index, truncated as C does. */
 static inline int64_t
 lua_both_whole(lua_State *lua, int index)
 {
@@ -170,7 +173,7 @@ lua_both_whole(lua_State *lua, int index)
                                            : script_number_whole(lua_tonumber(lua, index));
 }
 
-/* Pushes a whole number without a sign; what no integer can hold becomes a float. */
+/* Pushes an unsigned whole number; one that no integer can hold becomes a float. */
 static inline void
 lua_both_push_unsigned(lua_State *lua, uint64_t number)
 {

@@ -1,6 +1,6 @@
-/* rows_scripting.c - scripts and functions.
+/* rows_scripting.c - the table rows of the commands for scripts and functions.
  *
- * Facts are those that Redis 7.0.15 tells with COMMAND INFO and COMMAND DOCS; the sentences are our
+ * Facts are those that Redis 7.0.15 reports in COMMAND INFO and COMMAND DOCS; the sentences are our
  * own. A row whose .run is NULL waits for its function and does not exist for clients. How rows are
  * written: call/command_row.h.
  */
@@ -102,7 +102,7 @@ static const struct command_row script_rows[] = {
     {0},
 };
 
-/* Redis has none of these: COMMAND and HELP leave them out, docs/ tells about them. */
+/* Redis has none of these: COMMAND and HELP leave them out, and docs/ describes them. */
 static const struct command_row script_own_rows[] = {
     {.name = "script|show", .run = cmd_script_show, .arity = 3, .flags = CMD_NOSCRIPT | CMD_STALE,
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "8.0.0", .like = "script|exists",

@@ -1,4 +1,4 @@
-/* script_api.c - see script_api.h.
+/* script_api.c - implements the functions of the table `redis` (see script_api.h).
  *
  * Source: redis-server's documentation of its Lua API, and what version 7.0.15 answers.
  */
@@ -47,7 +47,7 @@ push_error(lua_State *lua, const char *text)
 }
 
 static int
-raise(lua_State *lua, const char *text)
+raise_error(lua_State *lua, const char *text)
 {
     push_error(lua, text);
     return lua_error(lua);
@@ -59,7 +59,7 @@ run_of(lua_State *lua, const char *function)
 {
     struct script_run *run = engine_of(lua)->run;
     if (!run)
-        raise(lua,
+        raise_error(lua,
             lua_pushfstring(
                 lua, "redis.%s can only be called inside a script invocation", function));
     return run;
@@ -89,7 +89,7 @@ explain_error(lua_State *lua)
     }
     lua_settop(lua, 1);
     bool known = lua_getstack(lua, 1, &at) && lua_getinfo(lua, "S", &at);
-    if (known && strcmp(at.what, "C") == 0) /* of interest is who called it */
+    if (known && strcmp(at.what, "C") == 0) /* report its caller instead */
         known = lua_getstack(lua, 2, &at);
     if (known && lua_getinfo(lua, "Sl", &at)) {
         lua_pushstring(lua, at.source);
@@ -100,15 +100,16 @@ explain_error(lua_State *lua)
     return 1;
 }
 
-/* ---- redis.call, redis.pcall ------------------------------------------------------------------------- */
+/* ---- redis.call, redis.pcall ----------------------------------------------------------------- */
 
 /* Room for the first arguments of a call, so that most calls leave no garbage in Lua. */
-struct few {
+struct inline_arguments {
     struct resp_arg argv[FEW];
     char number[FEW][NUMBER_TEXT];
 };
 
-/* Writes the text of the number at the index, as "%.17g" makes it: which takes long, and most are whole. */
+/* Writes the number at the index as "%.17g" would. That format is slow, so whole numbers take a
+ * shortcut. */
 static size_t
 write_number(lua_State *lua, int index, char text[NUMBER_TEXT])
 {
@@ -121,17 +122,18 @@ write_number(lua_State *lua, int index, char text[NUMBER_TEXT])
     return n;
 }
 
-/* The call's arguments, which stay on the stack meanwhile, in `few` if they have room there; numbers are written with all
- * their digits. NULL: an error is on top. */
+/* The call's arguments, which stay on the stack meanwhile, in `few` if they have room there;
+ * numbers are written with all their digits. NULL: an error is on top. */
 static struct resp_arg *
-arguments(lua_State *lua, struct few *few, int *argc)
+read_call_arguments(lua_State *lua, struct inline_arguments *few, int *argc)
 {
     int n = *argc = lua_gettop(lua);
     if (n <= 0) {
         push_error(lua, "Please specify at least one argument for this redis lib call");
         return NULL;
     }
-    /* Lua gives a C function LUA_MINSTACK places, also when its arguments fill the stack's limit. */
+    /* Lua gives a C function LUA_MINSTACK places, also when its arguments fill the stack's
+     * limit. */
     struct resp_arg *argv = n <= FEW ? few->argv : lua_newuserdata(lua, (size_t)n * sizeof *argv);
     for (int i = 1; i <= n; i++) {
         int type = lua_type(lua, i);
@@ -157,7 +159,7 @@ arguments(lua_State *lua, struct few *few, int *argc)
 
 /* Why a script may not call the command now; NULL: it may. */
 static const char *
-refusal(const struct script_run *run, const struct command_row *row, int argc,
+call_refusal(const struct script_run *run, const struct command_row *row, int argc,
     const struct resp_arg *argv, char text[512])
 {
     struct engine *e = run->block.outer->engine;
@@ -198,8 +200,8 @@ refusal(const struct script_run *run, const struct command_row *row, int argc,
     return NULL;
 }
 
-/* Runs the command and pushes its reply; *ns: how long that took. False: an error was pushed, because its keys are
- * another node's. */
+/* Runs the command and pushes its reply; *ns: how long that took. False: an error was pushed,
+ * because its keys are another node's. */
 static bool
 call_command(lua_State *lua, struct script_engine *s, const struct command_row *row, int argc,
     const struct resp_arg *argv, uint64_t *ns)
@@ -230,7 +232,7 @@ call_command(lua_State *lua, struct script_engine *s, const struct command_row *
         tx->want = SHM_WANT_HEAP; /* else the script would end without a reply */
     if (!ran || tx->want != SHM_WANT_NOTHING) {
         script_stop(s);
-        raise(lua, "the script was stopped");
+        raise_error(lua, "the script was stopped");
     }
     if (run->silent) {
         tx->record_len = record;
@@ -245,7 +247,8 @@ call_command(lua_State *lua, struct script_engine *s, const struct command_row *
     return true;
 }
 
-/* Notes the call for the statistics. An error on top is marked as redis-server marks it: it is counted. */
+/* Notes the call for the statistics. An error on top is marked as redis-server marks it: it is
+ * counted. */
 static void
 note_call(lua_State *lua, struct script_engine *s, const struct command_row *row, uint64_t ns,
     bool refused, bool failed)
@@ -266,20 +269,20 @@ note_call(lua_State *lua, struct script_engine *s, const struct command_row *row
 }
 
 static int
-call(lua_State *lua, bool raises)
+call_or_pcall(lua_State *lua, bool raises)
 {
     struct script_engine *s = engine_of(lua);
     struct script_run *run = run_of(lua, "call/pcall");
-    struct few few;
+    struct inline_arguments few;
     char text[512];
     int argc;
-    const struct resp_arg *argv = arguments(lua, &few, &argc);
+    const struct resp_arg *argv = read_call_arguments(lua, &few, &argc);
     if (!argv)
         return raises ? lua_error(lua) : 1;
     const struct command_row *row = command_find(argv[0].data, argv[0].len);
     if (row && row->subs && argc > 1)
         row = command_find_sub(row, argv[1].data, argv[1].len);
-    const char *wrong = refusal(run, row, argc, argv, text);
+    const char *wrong = call_refusal(run, row, argc, argv, text);
     uint64_t ns = 0;
     if (wrong)
         push_error(lua, wrong);
@@ -292,16 +295,16 @@ call(lua_State *lua, bool raises)
 static int
 redis_call(lua_State *lua)
 {
-    return call(lua, true);
+    return call_or_pcall(lua, true);
 }
 
 static int
 redis_pcall(lua_State *lua)
 {
-    return call(lua, false);
+    return call_or_pcall(lua, false);
 }
 
-/* ---- the others ------------------------------------------------------------------------------------------ */
+/* ---- the other functions ---- */
 
 static int
 redis_sha1hex(lua_State *lua)
@@ -309,7 +312,7 @@ redis_sha1hex(lua_State *lua)
     char sha[SCRIPT_SHA];
     size_t n;
     if (lua_gettop(lua) != 1)
-        return raise(lua, "wrong number of arguments");
+        return raise_error(lua, "wrong number of arguments");
     const char *text = lua_tolstring(lua, 1, &n);
     script_vm_look(lua); /* the text may be long */
     script_sha(text ? text : "", text ? n : 0, sha);
@@ -355,10 +358,10 @@ redis_setresp(lua_State *lua)
 {
     struct script_run *run = run_of(lua, "setresp");
     if (lua_gettop(lua) != 1)
-        return raise(lua, "redis.setresp() requires one argument.");
+        return raise_error(lua, "redis.setresp() requires one argument.");
     int64_t version = lua_both_whole(lua, 1);
     if (version != 2 && version != 3)
-        return raise(lua, "RESP version must be 2 or 3.");
+        return raise_error(lua, "RESP version must be 2 or 3.");
     run->resp = (int)version;
     return 0;
 }
@@ -368,37 +371,37 @@ redis_set_repl(lua_State *lua)
 {
     struct script_run *run = run_of(lua, "set_repl");
     if (lua_gettop(lua) != 1)
-        return raise(lua, "redis.set_repl() requires two arguments.");
+        return raise_error(lua, "redis.set_repl() requires two arguments.");
     int flags = (int)lua_tonumber(lua, 1);
     if (flags & ~(REPL_AOF | REPL_REPLICA))
-        return raise(
+        return raise_error(
             lua, "Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.");
     run->silent = flags == 0; /* replicas and the append-only file get the same log */
     return 0;
 }
 
-/* A line of so many bytes at most, as the log has them. */
+/* Appends text, up to the length of a log line. */
 static void
-say(struct buf *log, size_t begin, const char *text)
+append_log_text(struct buf *log, size_t begin, const char *text)
 {
     size_t room = begin + LOG_TEXT_MAX - log->len;
     buf_append(log, text, strnlen(text, room));
 }
 
-/* Kept until the script has committed: what is undone and run again says it once. What a script says
- * beyond SAID_MAX is lost. */
+/* The lines are kept until the script commits, so a script that runs again logs them once. Lines
+ * beyond SAID_MAX are lost. */
 static int
 redis_log(lua_State *lua)
 {
     struct script_engine *s = engine_of(lua);
     int n = lua_gettop(lua);
     if (n < 2)
-        return raise(lua, "redis.log() requires two arguments or more.");
+        return raise_error(lua, "redis.log() requires two arguments or more.");
     if (!lua_isnumber(lua, 1))
-        return raise(lua, "First argument must be a number (log level).");
+        return raise_error(lua, "First argument must be a number (log level).");
     int level = (int)lua_tonumber(lua, 1);
     if (level < LOG_LEVEL_DEBUG || level > LOG_LEVEL_WARNING)
-        return raise(lua, "Invalid debug level.");
+        return raise_error(lua, "Invalid debug level.");
     char mark = (char)level;
     for (int i = 2; i <= n; i++)
         lua_tostring(lua, i); /* may raise an error, which must not come in the middle of a line */
@@ -411,8 +414,8 @@ redis_log(lua_State *lua)
         if (!text)
             continue;
         if (i > 2)
-            say(&s->log, begin, " ");
-        say(&s->log, begin, text);
+            append_log_text(&s->log, begin, " ");
+        append_log_text(&s->log, begin, text);
     }
     buf_append(&s->log, "", 1);
     if (buf_failed(&s->log)) { /* a line is there whole or not at all */
@@ -425,17 +428,17 @@ redis_log(lua_State *lua)
 static int
 redis_acl_check_cmd(lua_State *lua)
 {
-    struct few few;
+    struct inline_arguments few;
     int argc;
     const struct script_run *run = run_of(lua, "acl_check_cmd");
-    const struct resp_arg *argv = arguments(lua, &few, &argc);
+    const struct resp_arg *argv = read_call_arguments(lua, &few, &argc);
     if (!argv)
         return lua_error(lua);
     const struct command_row *row = command_find(argv[0].data, argv[0].len);
     if (row && row->subs && argc > 1)
         row = command_find_sub(row, argv[1].data, argv[1].len);
     if (!row || !command_takes(row, argc))
-        return raise(lua, "Invalid command passed to redis.acl_check_cmd()");
+        return raise_error(lua, "Invalid command passed to redis.acl_check_cmd()");
     lua_pushboolean(lua, acl_permit_tells(run->block.outer, row, argc, argv));
     return 1;
 }
@@ -505,7 +508,7 @@ os_clock(lua_State *lua)
     return 1;
 }
 
-/* What came after Redis 7.0; `server` is Valkey's name for `redis`. */
+/* Adds the names that came after Redis 7.0; `server` is Valkey's name for `redis`. */
 static void
 add_later_names(lua_State *lua)
 {

@@ -1,4 +1,4 @@
-/* script_api.h - the table `redis` of scripts: redis.call and what stands beside it.
+/* script_api.h - the table `redis` of scripts: redis.call and its kin.
  *
  * Process: workers, loaders. Locks: those of the script that runs. Fails: errors of the script.
  */

@@ -1,12 +1,12 @@
-/* script_base.c - functions that look past metatables, so that they know read-only tables (script_view.c); pcall and load, which
- * are otherwise with Redis.
+/* script_base.c - replaces Lua's base functions: those that bypass metatables, so that they respect
+ * read-only tables (script_view.c); and pcall and load, which differ in Redis.
  *
- * Process: who runs scripts. Locks: none. Fails: errors of the script.
+ * Process: any that runs scripts. Locks: none. Fails: errors of the script.
  */
 #include "runtime/lua/script_libs.h"
 #include "runtime/lua/script_vm.h"
 
-/* ---- tables and their views ------------------------------------------------------------------------- */
+/* ---- tables and their views ------------------------------------------------------------------ */
 
 void
 script_base_look_behind(lua_State *lua)
@@ -16,7 +16,7 @@ script_base_look_behind(lua_State *lua)
         lua_replace(lua, 1);
 }
 
-/* The text names no place, as redis-server's does not when a function is told to write. */
+/* The error names no line, like redis-server's when a function tries the write. */
 void
 script_base_refuse_view(lua_State *lua)
 {
@@ -82,8 +82,9 @@ base_rawset(lua_State *lua)
 #if LUA_VERSION_NUM == 501
 #define set_metatable(lua) lua_setmetatable(lua, 1)
 #else
-/* This version calls __gc of tables: at any time, in another script's run, say, and where nobody can stop it. It looks for that
- * function only when the metatable is set, so it does not get to see it (CVE-2024-46981). */
+/* Lua 5.3 calls a table's __gc at any time, such as during another script, and nothing can stop it
+ * then. It looks for __gc only when the metatable is set, so this hides the field at that moment
+ * (CVE-2024-46981). */
 static void
 set_metatable(lua_State *lua)
 {
@@ -118,11 +119,11 @@ base_setmetatable(lua_State *lua)
     return 1;
 }
 
-/* ---- source text --------------------------------------------------------------------------------------- */
+/* ---- source text ----------------------------------------------------------------------------- */
 
-/* What a load came to: the function, or nil and why not. */
+/* Returns a load's results: the function, or nil and the error. */
 static int
-loaded(lua_State *lua, int status)
+load_result(lua_State *lua, int status)
 {
     if (status == 0)
         return 1;
@@ -136,11 +137,11 @@ base_loadstring(lua_State *lua)
 {
     size_t n;
     const char *source = luaL_checklstring(lua, 1, &n);
-    return loaded(lua, script_vm_load(lua, source, n, luaL_optstring(lua, 2, source)));
+    return load_result(lua, script_vm_load(lua, source, n, luaL_optstring(lua, 2, source)));
 }
 
-/* Of a function that gives out pieces. It gives all of them before the parser starts: called by the
- * parser, it could have the chunk's name collected (CVE-2025-49844). */
+/* Loads from a function that returns pieces. It reads all pieces before the parser starts: if the
+ * parser called the function, that could have the chunk's name collected (CVE-2025-49844). */
 static int
 load_pieces(lua_State *lua)
 {
@@ -163,13 +164,13 @@ load_pieces(lua_State *lua)
     lua_pop(lua, 1);
     luaL_pushresult(&whole);
     const char *source = lua_tolstring(lua, -1, &n);
-    return loaded(lua, script_vm_load(lua, source, n, name));
+    return load_result(lua, script_vm_load(lua, source, n, name));
 }
 
 #if LUA_VERSION_NUM == 501
 #define base_load load_pieces
 #else
-/* Takes a text too, and what is to be the chunk's globals. */
+/* It also takes a text, and the chunk's globals. */
 static int
 base_load(lua_State *lua)
 {
@@ -184,11 +185,11 @@ base_load(lua_State *lua)
 }
 #endif
 
-/* ---- errors -------------------------------------------------------------------------------------------- */
+/* ---- errors ---------------------------------------------------------------------------------- */
 
-/* What a call came to. An error of Redis's is a table, which scripts from before know as a text. */
+/* Returns a call's results. An error of Redis is a table, but older scripts expect a text. */
 static int
-called(lua_State *lua, bool ok)
+pcall_result(lua_State *lua, bool ok)
 {
     if (!ok && lua_istable(lua, -1)) {
         lua_getfield(lua, -1, "err");
@@ -207,19 +208,19 @@ called(lua_State *lua, bool ok)
 #else
 /* The function has yielded, and ends now. */
 static int
-called_later(lua_State *lua, int status, lua_KContext context)
+pcall_continuation(lua_State *lua, int status, lua_KContext context)
 {
     (void)context;
-    return called(lua, status == LUA_OK || status == LUA_YIELD);
+    return pcall_result(lua, status == LUA_OK || status == LUA_YIELD);
 }
-#define CALL(lua, n) lua_pcallk(lua, n, LUA_MULTRET, 0, 0, called_later)
+#define CALL(lua, n) lua_pcallk(lua, n, LUA_MULTRET, 0, 0, pcall_continuation)
 #endif
 
 static int
 base_pcall(lua_State *lua)
 {
     luaL_checkany(lua, 1);
-    return called(lua, CALL(lua, lua_gettop(lua) - 1) == 0);
+    return pcall_result(lua, CALL(lua, lua_gettop(lua) - 1) == 0);
 }
 
 /* Upvalue: the script's handler. */
@@ -234,7 +235,8 @@ handle_error(lua_State *lua)
     return 1;
 }
 
-/* Lua interrupts no handler of an error that was raised by an interruption: one without an end could not be stopped. */
+/* Lua does not interrupt the handler of an error that an interruption raised, so an endless handler
+ * could not be stopped. */
 static int
 base_xpcall(lua_State *lua)
 {

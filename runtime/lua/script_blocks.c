@@ -1,11 +1,11 @@
-/* script_blocks.c - see script_blocks.h. */
+/* script_blocks.c - keeps free lists of small blocks (see script_blocks.h). */
 #include "runtime/lua/script_blocks.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-/* Of each size: what a collection of garbage frees at once is taken again by the scripts until the next one. With the sanitizers
- * none, so that they see who uses a freed block. */
+/* Blocks kept of each size: scripts reuse what one garbage collection frees until the next. With
+ * the sanitizers it keeps none, so that they see the use of a freed block. */
 #ifdef __SANITIZE_ADDRESS__
 #define KEPT_MAX 0u
 #else
@@ -19,7 +19,7 @@ steps_of(size_t size)
 }
 
 static void *
-take(struct script_blocks *b, size_t steps)
+take_block(struct script_blocks *b, size_t steps)
 {
     struct script_free *f = &b->free[steps];
     void *block = f->first;
@@ -32,7 +32,7 @@ take(struct script_blocks *b, size_t steps)
 }
 
 static void
-give(struct script_blocks *b, void *block, size_t steps)
+release_block(struct script_blocks *b, void *block, size_t steps)
 {
     if (!block)
         return;
@@ -51,18 +51,18 @@ script_blocks_resize(struct script_blocks *b, void *old, size_t old_size, size_t
 {
     size_t from = old ? steps_of(old_size) : 0, to = steps_of(size);
     if (size == 0) {
-        give(b, old, from);
+        release_block(b, old, from);
         return NULL;
     }
     if (to > SCRIPT_BLOCK_SIZES && (!old || from > SCRIPT_BLOCK_SIZES))
         return realloc(old, size);
     if (old && from == to)
         return old;
-    void *block = to > SCRIPT_BLOCK_SIZES ? malloc(size) : take(b, to);
+    void *block = to > SCRIPT_BLOCK_SIZES ? malloc(size) : take_block(b, to);
     if (!block || !old)
         return block;
     memcpy(block, old, old_size < size ? old_size : size);
-    give(b, old, from);
+    release_block(b, old, from);
     return block;
 }
 
@@ -71,5 +71,5 @@ script_blocks_destroy(struct script_blocks *b)
 {
     for (size_t steps = 1; steps <= SCRIPT_BLOCK_SIZES; steps++)
         while (b->free[steps].first)
-            free(take(b, steps));
+            free(take_block(b, steps));
 }

@@ -1,6 +1,8 @@
-/* script_call.c - calls a compiled script or function, and has its result or error become the reply.
+/* script_call.c - calls a compiled script or function, and turns its result or error into the
+ * reply.
  *
- * Process: who runs scripts. Locks: those of the commands that it calls. Fails: see script_ops.h.
+ * Process: any that runs scripts. Locks: those of the commands that it calls. Fails: see
+ * script_ops.h.
  */
 #include "runtime/lua/script_call.h"
 
@@ -11,9 +13,9 @@
 #include "runtime/lua/script_run.h"
 #include "runtime/lua/script_vm.h"
 
-/* The places of a table that has got so many elements one by one: # depends on them. */
+/* The capacity of a table that has got n elements one by one. The operator # depends on it. */
 static int
-places(int n)
+table_capacity(int n)
 {
     return n <= 1 ? n : 1 << (32 - __builtin_clz((unsigned)n - 1));
 }
@@ -22,7 +24,7 @@ places(int n)
 static void
 push_arguments(struct cmd *c, lua_State *lua, int from, int to)
 {
-    lua_createtable(lua, places(to - from), 0);
+    lua_createtable(lua, table_capacity(to - from), 0);
     for (int i = from; i < to; i++) {
         lua_pushlstring(lua, cmd_arg(c, i), cmd_arg_len(c, i));
         lua_rawseti(lua, -2, i - from + 1);
@@ -83,9 +85,9 @@ reply_result(lua_State *lua)
     script_reply_write(lua, r->block.outer->out, r->resp);
 }
 
-/* Calls the function with what it is to know, and replies unless it was stopped. */
+/* Calls the function with its keys and arguments, and replies unless it was stopped. */
 static int
-call(lua_State *lua)
+call_and_reply(lua_State *lua)
 {
     struct script_vm *vm = script_vm_of(lua);
     const struct script_run *r = vm->owner->run;
@@ -113,7 +115,7 @@ call(lua_State *lua)
 bool
 script_call(struct script_vm *vm)
 {
-    if (lua_both_protect(vm->lua, call, NULL) == 0)
+    if (lua_both_protect(vm->lua, call_and_reply, NULL) == 0)
         return true;
     lua_pop(vm->lua, 1);
     return false;

@@ -1,4 +1,4 @@
-/* script_call.h - see script_ops.h, ->call. */
+/* script_call.h - calls a compiled script or function (script_ops.h, ->call). */
 #ifndef KVSTASH_LUA_SCRIPT_CALL_H
 #define KVSTASH_LUA_SCRIPT_CALL_H
 

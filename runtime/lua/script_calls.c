@@ -1,4 +1,4 @@
-/* script_calls.c - see script_calls.h.
+/* script_calls.c - notes and counts the calls of scripts (see script_calls.h).
  *
  * Notes are records in a buffer. Most scripts call few different commands, again and again: a call
  * joins one of the last notes if that is of the same command.
@@ -31,7 +31,7 @@ note_at(const struct script_calls *calls, size_t end)
 }
 
 static void
-add(struct script_calls *calls, const struct note *note)
+append_note(struct script_calls *calls, const struct note *note)
 {
     if (calls->notes.len < NOTES_MAX)
         buf_append(&calls->notes, (const char *)note, sizeof *note);
@@ -60,7 +60,7 @@ script_calls_ran(struct script_calls *calls, const struct command_row *row, uint
         old->ns += ns;
         return;
     }
-    add(calls, &new);
+    append_note(calls, &new);
 }
 
 void
@@ -69,7 +69,7 @@ script_calls_refused(
 {
     struct note new = {.row = row, .rejected = 1};
     keep_error(&new, error, n);
-    add(calls, &new);
+    append_note(calls, &new);
 }
 
 void
@@ -89,11 +89,11 @@ script_calls_passed_on(struct script_calls *calls, const char *error, size_t n)
 void
 script_calls_rolled_back(struct script_calls *calls)
 {
-    add(calls, &(struct note){.rollbacks = 1});
+    append_note(calls, &(struct note){.rollbacks = 1});
 }
 
 static void
-count(struct engine *e, const struct note *note)
+count_note(struct engine *e, const struct note *note)
 {
     e->exec.rollbacks += note->rollbacks;
     if (note->error[0]) {
@@ -119,6 +119,6 @@ script_calls_count(struct engine *e, struct script_calls *calls)
     bool has_stats = e->slot < e->control->workers || e->exec.applies;
     size_t last = has_stats ? calls->notes.len : 0;
     for (size_t end = sizeof(struct note); end <= last; end += sizeof(struct note))
-        count(e, note_at(calls, end));
+        count_note(e, note_at(calls, end));
     buf_clear(&calls->notes, 1 << 16);
 }

@@ -1,11 +1,12 @@
-/* script_calls.h - what the commands that scripts call add to INFO's statistics of commands and errors.
+/* script_calls.h - counts the commands that scripts call in INFO's statistics of commands and
+ * errors.
  *
- * Noted while a script runs, counted when no lock is held: a script that is undone and run again takes
- * its notes back, so each call counts once. An error that the script passes on as its own reply is
- * counted with that one.
+ * The calls are noted while a script runs, and counted when no lock is held. A script that is
+ * undone drops its notes, so each call counts once. An error that the script passes on as its own
+ * reply is counted with that one.
  *
- * Process: workers, loaders. Locks: none. Fails: without private memory, and behind some ten thousands of
- * errors in one script, a call is not counted.
+ * Process: workers, loaders. Locks: none. Fails: without private memory, or after some ten
+ * thousands of errors in one script, a call is not counted.
  */
 #ifndef KVSTASH_LUA_SCRIPT_CALLS_H
 #define KVSTASH_LUA_SCRIPT_CALLS_H
@@ -23,7 +24,7 @@ struct script_calls {
     size_t own; /* where those of the script that runs begin */
 };
 
-/* A command has run for ns; `error` of n bytes, from behind its '-', is what it answered, NULL: none. */
+/* A command has run for ns. `error` is its error reply without the '-', of n bytes; or NULL. */
 void script_calls_ran(struct script_calls *calls, const struct command_row *row, uint64_t ns,
     const char *error, size_t n);
 /* It was refused; `row` is NULL if there is none. */

@@ -1,19 +1,20 @@
-/* script_dialect.c - which Lua 5.1 scripts see: that of redis-server 7.0.15.
+/* script_dialect.c - sets up the Lua 5.1 that scripts see, to match that of redis-server 7.0.15.
  *
- * It is Debian's Lua 5.1, which is built with the same options of compatibility as Redis's own (string.gfind, math.mod, `arg`,
- * nested long strings). Here stands all that makes the difference between that library and what scripts get:
+ * The library is Debian's Lua 5.1, which is built with the same compatibility options as Redis's
+ * own (string.gfind, math.mod, `arg`, nested long strings). Scripts get it with these differences:
  *
- *   left out     what reaches outside (io, os, debug, require, print, dofile, loadfile), and what Redis leaves out (getfenv,
- *                setfenv, newproxy)
- *   changed      pcall tells errors of Redis's as texts; load and loadstring take no bytecode; math.random is Redis's, the same
- *                on every machine
+ *   left out     what reaches outside (io, os, debug, require, print, dofile, loadfile), and what
+ *                Redis leaves out (getfenv, setfenv, newproxy)
+ *   changed      pcall returns errors of Redis as texts; load and loadstring take no bytecode;
+ *                math.random is Redis's, the same on every machine
  *   replaced     the hash of strings (script_intern.c), brackets of long strings (script_source.c)
- *   read-only    globals and libraries are views (script_view.c), which the functions that look past metatables know
- *                (script_base.c)
- *   guarded      functions that a script could use to end the process, or to hold it for minutes (script_guard.c, script_json.c)
- *   added        cjson and bit of Debian's, struct and cmsgpack of our own
+ *   read-only    globals and libraries are views (script_view.c), also for functions that bypass
+ *                metatables (script_base.c)
+ *   guarded      functions with which a script could kill the process, or hold it for minutes
+ *                (script_guard.c, script_json.c)
+ *   added        Debian's cjson and bit; our own struct and cmsgpack
  *
- * Process: who runs scripts. Locks: none. Fails: errors of the script.
+ * Process: any that runs scripts. Locks: none. Fails: errors of the script.
  */
 #include "runtime/lua/script_libs.h"
 #include "runtime/lua/script_source.h"
@@ -68,7 +69,7 @@ script_vm_load(lua_State *lua, const char *source, size_t n, const char *name)
     int result = lua_gettop(lua) + 1;
     /* The library's parser does not keep the name from being collected (CVE-2025-49844). */
     lua_pushstring(lua, name);
-    if (n > 0 && *source == LUA_SIGNATURE[0]) { /* bytecode: behind a blank it is read as text */
+    if (n > 0 && *source == LUA_SIGNATURE[0]) { /* after a blank, bytecode is read as text */
         lua_pushliteral(lua, " ");
         lua_pushlstring(lua, source, n);
         lua_concat(lua, 2);

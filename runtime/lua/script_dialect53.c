@@ -1,13 +1,18 @@
-/* script_dialect53.c - which Lua 5.3 scripts see: the libraries of Debian's, in the sandbox of 5.1's scripts (script_dialect.c).
+/* script_dialect53.c - sets up the Lua 5.3 that scripts see: Debian's libraries, in the same
+ * sandbox as 5.1 (script_dialect.c).
  *
- *   left out     what reaches outside (io, os, debug, package, require, print, dofile, loadfile), and string.dump
- *   changed      as in 5.1: pcall tells errors of Redis's as texts, load takes no bytecode, math.random is the same everywhere
+ *   left out     what reaches outside (io, os, debug, package, require, print, dofile, loadfile),
+ *                and string.dump
+ *   changed      as in 5.1: pcall returns errors of Redis as texts, load takes no bytecode,
+ *                math.random is the same everywhere
  *   replaced     how floats become text, and how long names are hashed (script_inner53.c)
- *   read-only, guarded, added: as in 5.1. Tables have no __gc (script_base.c). cjson, cmsgpack and struct keep 64 bits.
+ *   read-only, guarded, added: as in 5.1. Tables have no __gc (script_base.c). cjson, cmsgpack and
+ *                struct keep 64 bits.
  *
- * A script that says nothing runs here if 5.1 cannot read it. It may use what 5.1 names otherwise, so those names are there too.
+ * A script that names no version runs here if 5.1 cannot parse it. It may use the names of 5.1, so
+ * those exist too.
  *
- * Process: who runs scripts. Locks: none. Fails: errors of the script.
+ * Process: any that runs scripts. Locks: none. Fails: errors of the script.
  */
 #include "runtime/lua/script_libs.h"
 #include "runtime/lua/script_vm.h"
@@ -42,7 +47,7 @@ static const char old_names[] =
     "function gcinfo() return collectgarbage('count') // 1 end "
     "string.dump = nil";
 
-/* The library copies nothing as often as it is told to, which may take for ever. */
+/* The library would repeat an empty string as often as asked, which may take for ever. */
 static int
 string_rep(lua_State *lua)
 {

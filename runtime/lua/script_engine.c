@@ -1,7 +1,7 @@
-/* script_engine.c - see script_engine.h.
+/* script_engine.c - creates Lua states, and compiles scripts (see script_engine.h).
  *
- * Compiled functions lie in Lua's registry; a table in private memory tells where, so that to find one
- * allocates nothing.
+ * Compiled functions lie in Lua's registry; a table in private memory has their places, so that a
+ * look-up allocates nothing.
  */
 #include "runtime/lua/script_engine.h"
 
@@ -19,7 +19,7 @@
 #include "runtime/server/part.h"
 
 static void
-tell_scripts(struct engine *e)
+report_scripts(struct engine *e)
 {
     script_engine_tell(e, e->scripts);
 }
@@ -33,7 +33,7 @@ tidy_scripts(struct engine *e)
 }
 
 static void
-undone(struct cmd *c)
+on_transaction_undone(struct cmd *c)
 {
     if (c->engine->scripts)
         script_engine_unsay(c, c->engine->scripts);
@@ -47,19 +47,19 @@ forget_debugger(struct engine *e, struct session *s)
 }
 
 const struct part part_scripts = {.name = "scripts",
-    .turn = tell_scripts,
+    .turn = report_scripts,
     .regular = tidy_scripts,
     .close = script_engine_close,
-    .undone = undone,
+    .undone = on_transaction_undone,
     .session_reset = forget_debugger};
 
 #define BUFFER_KEPT 65536     /* bytes, between scripts */
-#define BYTES_MANY (4u << 20) /* after so many the C library is told to give memory back */
+#define BYTES_MANY (4u << 20) /* after so many, malloc_trim gives memory back */
 #define CHUNK "@user_script"
 
-/* ---- the engine -------------------------------------------------------------------------------- */
+/* ---- the engine ------------------------------------------------------------------------------ */
 
-/* What one worker's scripts may take of the memory that clients' buffers may take in all. */
+/* One worker's scripts may take this share of the memory limit for all clients' buffers. */
 static size_t
 bytes_max(const struct engine *e)
 {
@@ -72,7 +72,8 @@ bytes_max(const struct engine *e)
 
 static const struct script_ops *const versions[SCRIPT_VERSIONS] = {&script_ops_51, &script_ops_53};
 
-/* In a full container a script gets an error, not a kill. The heap still has what the VM once had. */
+/* In a full container a script gets an error, not a kill. The heap still has what the VM once
+ * had. */
 static void
 fit_limit(const struct script_engine *s, struct script_vm *vm)
 {
@@ -113,7 +114,7 @@ script_engine_bytes(const struct script_engine *s)
 }
 
 static void
-forget_one(void *arg, struct hashed_node *n)
+forget_compiled(void *arg, struct hashed_node *n)
 {
     struct script_engine *s = arg;
     struct script_compiled *it = HASHED_OWNER(n, struct script_compiled, node);
@@ -123,16 +124,16 @@ forget_one(void *arg, struct hashed_node *n)
 }
 
 static void
-forget(struct script_engine *s)
+forget_all_compiled(struct script_engine *s)
 {
-    hashed_each(&s->compiled, forget_one, s);
+    hashed_each(&s->compiled, forget_compiled, s);
 }
 
 void
 script_engine_end(struct script_engine *s)
 {
     bool many = false;
-    forget(s);
+    forget_all_compiled(s);
     hashed_close(&s->compiled);
     s->compiled = (struct hashed){0};
     for (unsigned i = 0; i < SCRIPT_VERSIONS; i++) {
@@ -172,7 +173,7 @@ script_engine_of(struct cmd *c)
         e->scripts = calloc(1, sizeof *e->scripts);
     struct script_engine *s = e->scripts;
     if (s && s->run && s->generation != now) /* DEBUG can let scripts call EVAL */
-        forget(s);
+        forget_all_compiled(s);
     else if (s && !s->run && (s->generation != now || !script_engine_make_room(s)))
         script_engine_end(s);
     if (!s || (!script_engine_has_begun(s) && !script_engine_begin(e, s))) {
@@ -243,7 +244,7 @@ script_engine_unsay(const struct cmd *c, struct script_engine *s)
         buf_truncate(&s->calls.notes, s->calls_mark);
 }
 
-/* ---- texts ---------------------------------------------------------------------------------------- */
+/* ---- texts ----------------------------------------------------------------------------------- */
 
 const struct script_flag_name script_flag_names[] = {
     {"no-writes", SCRIPT_NO_WRITES},
@@ -314,7 +315,7 @@ script_read_shebang(const char *text, size_t n, struct script_head *head, char e
     return NULL;
 }
 
-/* ---- compiled functions ------------------------------------------------------------------------------ */
+/* ---- compiled functions ---------------------------------------------------------------------- */
 
 static uint64_t
 hash_of(const char sha[SCRIPT_SHA])
@@ -350,13 +351,14 @@ script_is_shared(struct cmd *c, struct script_compiled *it)
     if (it->shared)
         return true;
     bool found = script_store_find(c->engine, it->sha, NULL);
-    /* What this transaction has put there itself may be undone with it. Others held the lock until they had committed. */
+    /* A text that this transaction has stored may be undone. Others held the lock until they had
+     * committed. */
     it->shared = found && !shm_tx_holds(c->tx, shm_region_common(c->engine->region));
     return found;
 }
 
 static int
-load(struct script_engine *s, enum script_version version, const char *text, size_t n,
+compile_in_version(struct script_engine *s, enum script_version version, const char *text, size_t n,
     const char *name, struct script_vm **vm, struct buf *error)
 {
     *vm = vm_of(s, version);
@@ -371,19 +373,19 @@ script_engine_load(struct script_engine *s, enum script_version asked, const cha
     const char *name, struct script_vm **vm, struct buf *error)
 {
     size_t begin = error->len;
-    int function = load(s, asked, text, n, name, vm, error);
+    int function = compile_in_version(s, asked, text, n, name, vm, error);
     if (function != SCRIPT_UNREADABLE || asked == SCRIPT_LUA53)
         return function;
     size_t said = error->len;
-    function = load(s, SCRIPT_LUA53, text, n, name, vm, error);
+    function = compile_in_version(s, SCRIPT_LUA53, text, n, name, vm, error);
     buf_truncate(error, function < 0 ? said : begin);
     return function;
 }
 
 /* NULL: an error was replied. */
 static struct script_compiled *
-keep(struct cmd *c, struct script_engine *s, const char sha[SCRIPT_SHA], uint32_t flags,
-    struct script_vm *vm, int function)
+remember_compiled(struct cmd *c, struct script_engine *s, const char sha[SCRIPT_SHA],
+    uint32_t flags, struct script_vm *vm, int function)
 {
     struct script_compiled *it = malloc(sizeof *it);
     if (it) {
@@ -421,7 +423,7 @@ script_engine_compile(
         cmd_error(c, "ERR Error compiling script (new function): %.*s", (int)buf_pending(&error),
             buf_head(&error));
     buf_destroy(&error);
-    return function < 0 ? NULL : keep(c, s, sha, head.flags, vm, function);
+    return function < 0 ? NULL : remember_compiled(c, s, sha, head.flags, vm, function);
 }
 
 struct script_compiled *

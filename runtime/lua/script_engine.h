@@ -1,12 +1,14 @@
-/* script_engine.h - the Lua of one process, with what it has compiled.
+/* script_engine.h - keeps a process's Lua states and compiled scripts.
  *
- * Made when the first script comes, and kept. A script's text is compiled once for each worker; where
- * another worker loaded it, it comes out of the store (script_store.h).
+ * The first script creates the state. Each worker compiles a text once; if another worker loaded
+ * it, the text comes from the store (script_store.h).
  *
- * A text runs in Lua 5.1, or in 5.3 if it asks for that, or if only 5.3 can read it. Each version's memory is limited; when it
- * is full, and after SCRIPT FLUSH, all is given up and made anew.
+ * A text runs in Lua 5.1, or in 5.3 if it asks for that, or if only 5.3 can read it. Each version's
+ * memory is limited; when it is full, and after SCRIPT FLUSH, the states are destroyed and created
+ * again.
  *
- * Process: workers, loaders. Locks: as script_store.h. Fails: texts that do not compile are an error reply.
+ * Process: workers, loaders. Locks: as script_store.h. Fails: texts that do not compile are an
+ * error reply.
  */
 #ifndef KVSTASH_LUA_SCRIPT_ENGINE_H
 #define KVSTASH_LUA_SCRIPT_ENGINE_H
@@ -19,15 +21,14 @@
 #include "runtime/lua/script_sha.h"
 #include "runtime/lua/script_store.h"
 
-/* What a script says of itself in its first line ("#!lua flags=no-writes", "#!lua5.3"). */
+/* The flags that a script declares in its first line ("#!lua flags=no-writes", "#!lua5.3"). */
 enum script_flag {
     SCRIPT_NO_WRITES = 1 << 0,
     SCRIPT_ALLOW_OOM = 1 << 1,
     SCRIPT_ALLOW_STALE = 1 << 2,
     SCRIPT_NO_CLUSTER = 1 << 3,
     SCRIPT_CROSS_SLOT = 1 << 4,
-    SCRIPT_COMPAT =
-        1 << 5, /* it says nothing: everything is allowed, and judged command by command */
+    SCRIPT_COMPAT = 1 << 5, /* no "#!" line: each command is checked when it is called */
     SCRIPT_ROLLS_BACK = 1 << 6,
 };
 extern const struct script_flag_name {
@@ -50,7 +51,8 @@ struct script_compiled {
 
 struct script_engine {
     const struct control_sh *control;
-    /* by enum script_version; NULL: none yet, or given up. That of 5.1 is made first, others when a text needs them */
+    /* By enum script_version; NULL: not created yet, or destroyed. That of 5.1 comes first, others
+     * when a text needs them. */
     struct script_vm *vm[SCRIPT_VERSIONS];
     bool functions;                   /* it is for libraries of functions, which see less */
     size_t bytes_max;                 /* of each VM */
@@ -60,13 +62,14 @@ struct script_engine {
     struct script_run *run;           /* the script that runs now (script_run.c) */
     struct function_loading *loading; /* the library that is loaded now (function_library.c) */
     struct buf reply;                 /* of the command that it calls */
-    struct buf log;                   /* what scripts said, until no lock is held */
-    struct script_calls calls;        /* likewise what they called */
+    struct buf log;                   /* lines of redis.log, until no lock is held */
+    struct script_calls calls;        /* likewise the calls for the statistics */
     uint64_t block;                   /* see script_engine_mark */
     size_t log_mark, calls_mark;
 };
 
-/* The engine's; made at the first call. NULL: an error was replied. */
+/* Returns the process's script engine, and creates it at the first call. NULL: an error was
+ * replied. */
 struct script_engine *script_engine_of(struct cmd *c);
 void script_engine_close(struct engine *e);
 /* Gives back the memory of scripts that were flushed, also if no others come. No lock is held. */
@@ -78,22 +81,24 @@ script_engine_has_begun(const struct script_engine *s)
 {
     return s->vm[SCRIPT_LUA51] != NULL;
 }
-/* Gives the VMs up with all that is in them; nothing runs there. */
+/* Destroys the VMs with all their contents. No script may be running. */
 void script_engine_end(struct script_engine *s);
-/* What they take of memory. */
+/* The bytes that the VMs use. */
 size_t script_engine_bytes(const struct script_engine *s);
-/* Compiles a text for the version that it asks for. If that is 5.1, and only 5.3 can read the text, it is compiled for 5.3.
- * Returns the function's place in the registry of *vm. Negative: *error has the first version's words. */
+/* Compiles a text for the version that it asks for. If that is 5.1, and only 5.3 can read the text,
+ * it is compiled for 5.3. Returns the function's place in the registry of *vm. Negative: *error has
+ * the first version's message. */
 int script_engine_load(struct script_engine *s, enum script_version asked, const char *text,
     size_t n, const char *name, struct script_vm **vm, struct buf *error);
-/* Throws away garbage if much memory is in use. False: it is still more than half. */
+/* Collects garbage if much memory is in use. False: more than half is still in use. */
 bool script_engine_make_room(struct script_engine *s);
-/* Writes what scripts gave to redis.log, and counts what they called. No lock is held. NULL: none ever ran. */
+/* Writes what scripts gave to redis.log, and counts what they called. No lock is held. NULL: none
+ * ever ran. */
 void script_engine_tell(struct engine *e, struct script_engine *s);
-/* Notes where the part of the transaction under way begins in that, unless it has begun: of one script,
- * or of several in EXEC. */
+/* Marks where the running transaction's lines and calls begin, unless that is marked already. It
+ * may run one script, or several in EXEC. */
 void script_engine_mark(const struct engine *e, struct script_engine *s);
-/* The transaction of the command was undone: forgets that part. */
+/* The command's transaction was undone: drops its lines and calls. */
 void script_engine_unsay(const struct cmd *c, struct script_engine *s);
 /* The function of a text, which is compiled if it must be. NULL: an error was replied. */
 struct script_compiled *script_engine_compile(
@@ -104,9 +109,10 @@ struct script_compiled *script_engine_find(
 /* Likewise, but only if this process has compiled it already. It takes no lock. */
 const struct script_compiled *script_engine_peek(
     const struct engine *e, const char sha[SCRIPT_SHA]);
-/* Has the store its text, so that other workers find it by the name? Once it had, it is not asked again. */
+/* Does the store have its text, so that other workers find it by SHA1? A committed yes is
+ * cached. */
 bool script_is_shared(struct cmd *c, struct script_compiled *it);
-/* What a text's first line says. */
+/* The contents of a text's first line. */
 struct script_head {
     uint32_t flags; /* enum script_flag */
     enum script_version asked;

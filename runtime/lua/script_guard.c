@@ -1,7 +1,7 @@
-/* script_guard.c - limits in front of functions of Lua 5.1's libraries that a script could use to end the process, or to hold it for
- * minutes without an instruction at which it could be stopped.
+/* script_guard.c - limits the functions of Lua 5.1's libraries that a script could use to kill the
+ * process, or to hold it for minutes without an instruction at which it could be stopped.
  *
- * Process: who runs scripts. Locks: none. Fails: errors of the script.
+ * Process: any that runs scripts. Locks: none. Fails: errors of the script.
  */
 #include <limits.h>
 #include <stdint.h>
@@ -10,10 +10,9 @@
 #include "runtime/lua/script_libs.h"
 #include "runtime/lua/script_vm.h"
 
-#define LONG_SUBJECT 4096 /* bytes; a search in more takes far longer than an instruction */
-#define PATTERN_DEEP                                                                               \
-    10000 /* parts of a pattern that may repeat: for each the library takes of the C stack */
-#define BYTES_OF_VALUE 16 /* in a table */
+#define LONG_SUBJECT 4096  /* bytes; a search in more takes far longer than an instruction */
+#define PATTERN_DEEP 10000 /* repeatable parts of a pattern: each takes C stack in the library */
+#define BYTES_OF_VALUE 16  /* in a table */
 
 /* find, match, gmatch, gsub */
 static int
@@ -30,7 +29,7 @@ string_search(lua_State *lua)
     return script_behind_call(lua);
 }
 
-/* The library adds piece by piece, also empty ones, and looks at memory on the way. */
+/* The library appends piece by piece, also empty ones, and checks memory only as it goes. */
 static int
 string_rep(lua_State *lua)
 {
@@ -67,7 +66,7 @@ base_unpack(lua_State *lua)
     return (int)n;
 }
 
-/* The library moves whatever lies behind the place, also where nothing is. */
+/* The library shifts every index after the place, also empty ones. */
 static int
 table_insert(lua_State *lua)
 {

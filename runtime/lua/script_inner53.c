@@ -1,19 +1,21 @@
-/* script_inner53.c - functions in the place of some of Lua 5.3's own, by the linker's --wrap (module.am).
+/* script_inner53.c - replaces some of Lua 5.3's own functions, by the linker's --wrap (module.am).
  *
- *   lua_resume          tells which coroutine runs (script_vm.c)
- *   lua_geti            is in every loop of the library `table`, which may be long or, by a false __len, endless: looks at the script
- *   luaO_tostring,      a float is written without ".0", as if the library had been built with LUA_COMPAT_FLOATSTRING.
- *   luaL_tolstring      Scripts make names of keys: 'user:' .. ARGV[1] + 1 must not be "user:11.0"
- *   luaL_checkinteger,  cut a number that is not whole, as 5.1 does, and do not refuse it: string.sub(s, 1, #s / 2)
- *   luaL_optinteger
- *   luaS_hashlongstr    looks at all bytes of a string, else long names that differ in few places would have one hash
- *   luaS_hash,          as a new state asks for its seed, and as table.sort chooses pivots by the time: the same in every process,
- *   time, clock         so that a script which is run again does the same again
+ *   lua_resume          reports which coroutine runs (script_vm.c)
+ *   lua_geti            checks whether the script must stop. Every loop of the library `table`
+ *                       calls it, and may be long or, by a false __len, endless
+ *   luaO_tostring,      write a float without ".0", as with LUA_COMPAT_FLOATSTRING. Scripts build
+ *   luaL_tolstring      names of keys: 'user:' .. ARGV[1] + 1 must not be "user:11.0"
+ *   luaL_checkinteger,  truncate a number that is not whole, as 5.1 does, and do not refuse it:
+ *   luaL_optinteger     string.sub(s, 1, #s / 2)
+ *   luaS_hashlongstr    hashes all bytes, or long names that differ in few places would collide
+ *   luaS_hash,          seed a new state, and choose table.sort's pivots. They are the same in
+ *   time, clock         every process, so that a script that runs again does the same
  *
- * It works on the library's structures, whose form is that of all releases of 5.3; script_inner53_works proves it at the start.
+ * It works on the library's structures, whose layout is the same in all releases of 5.3;
+ * script_inner53_works checks that at the start.
  *
  * Source: the headers of Lua 5.3.6 (lobject.h).
- * Process: who runs scripts. Locks: none. Fails: as the functions that they stand for.
+ * Process: any that runs scripts. Locks: none. Fails: as the functions that they replace.
  */
 #include <stdio.h>
 #include <string.h>
@@ -63,7 +65,7 @@ unsigned __wrap_luaS_hash(const char *text, size_t n, unsigned seed);
 time_t __wrap_time(time_t *to);
 clock_t __wrap_clock(void);
 
-/* ---- what runs ------------------------------------------------------------------------------------- */
+/* ---- what runs ------------------------------------------------------------------------------- */
 
 /* It returns, also after an error. */
 int
@@ -84,7 +86,7 @@ __wrap_lua_geti(lua_State *lua, int index, lua_Integer i)
     return __real_lua_geti(lua, index, i);
 }
 
-/* ---- numbers --------------------------------------------------------------------------------------- */
+/* ---- numbers --------------------------------------------------------------------------------- */
 
 void
 __wrap_luaO_tostring(lua_State *lua, struct lua_value *value)
@@ -125,7 +127,7 @@ __wrap_luaL_optinteger(lua_State *lua, int arg, lua_Integer otherwise)
     return lua_isnoneornil(lua, arg) ? otherwise : __wrap_luaL_checkinteger(lua, arg);
 }
 
-/* ---- hashes ---------------------------------------------------------------------------------------- */
+/* ---- hashes ---------------------------------------------------------------------------------- */
 
 unsigned
 __wrap_luaS_hashlongstr(struct lua_string *s)
@@ -139,7 +141,8 @@ __wrap_luaS_hashlongstr(struct lua_string *s)
     return s->hash = hash;
 }
 
-/* Only a new state asks from another object, for its seed; what it would mix in are addresses and the time. */
+/* Only a new state calls it from another object file, for its seed, which would mix in addresses
+ * and the time. */
 unsigned
 __wrap_luaS_hash(const char *text, size_t n, unsigned seed)
 {
@@ -163,7 +166,7 @@ __wrap_clock(void)
     return 0;
 }
 
-/* ---- the form of the library ----------------------------------------------------------------------- */
+/* ---- the form of the library ----------------------------------------------------------------- */
 
 bool
 script_inner53_works(lua_State *lua)

@@ -1,14 +1,16 @@
-/* script_intern.c - strings of Lua that are told apart by all their bytes.
+/* script_intern.c - makes Lua 5.1 hash all bytes of a long string.
  *
- * Lua 5.1 keeps each string once, in a table by a hash of its text. The library's hash looks at some 32 bytes of it, so that thousands
- * of long names which differ in few places (jobs of one queue, say) come into one place, where each new one is compared with all.
- * redis-server's Lua looks at all bytes, which also decides in which order pairs() goes through such names.
+ * Lua 5.1 keeps each string once, in a table by a hash of its text. The library's hash reads some
+ * 32 bytes of it, so that thousands of long names which differ in few places (jobs of one queue,
+ * say) share one bucket, where each new one is compared with all. redis-server's Lua hashes all
+ * bytes, which also decides in which order pairs() goes through such names.
  *
- * The linker's --wrap puts this function in the place of the library's own. It works on the library's structures, whose form has been
- * the same since 2006; script_intern_works proves it at the start. Strings shorter than 32 bytes are left to the library.
+ * The linker's --wrap puts this function in the place of the library's own. It works on the
+ * library's structures, whose form has been the same since 2006; script_intern_works proves it at
+ * the start. Strings shorter than 32 bytes are left to the library.
  *
  * Source: the headers of Lua 5.1.5 (lobject.h, lstate.h, lgc.h).
- * Process: who runs scripts. Locks: none. Fails: want of memory is an error of the script.
+ * Process: any that runs scripts. Locks: none. Fails: lack of memory is an error of the script.
  */
 #include <limits.h>
 #include <stdint.h>
@@ -63,7 +65,7 @@ hash_of(const char *text, size_t len)
 }
 
 static struct lua_string *
-add(lua_State *lua, struct lua_global *g, const char *text, size_t len, unsigned hash)
+intern_new_string(lua_State *lua, struct lua_global *g, const char *text, size_t len, unsigned hash)
 {
     struct lua_string *s = luaM_realloc_(lua, NULL, 0, sizeof *s + len + 1);
     *s = (struct lua_string){
@@ -89,7 +91,7 @@ __wrap_luaS_newlstr(lua_State *lua, const char *text, size_t len)
     while (s && (s->hash != hash || s->len != len || memcmp(s->text, text, len) != 0))
         s = s->next;
     if (!s)
-        return add(lua, g, text, len, hash);
+        return intern_new_string(lua, g, text, len, hash);
     if (s->marked & WHITES & ~g->white) /* it was garbage */
         s->marked ^= WHITES;
     return s;

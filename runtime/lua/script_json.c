@@ -1,10 +1,11 @@
-/* script_json.c - limits in front of the library cjson.
+/* script_json.c - guards the library cjson against values that would kill the process.
  *
- * The library ends the process when its text cannot grow. So what a script gives it is measured first, in the order in which the
- * library goes through it. Its buffers are no memory of Lua's: a long one is given back at once, and the one that a decode
- * loses when Lua's memory ends in the middle is freed before the next. The linker's --wrap shows that one here.
+ * The library exits when its text cannot grow. So this measures a script's value first, in the
+ * order in which the library goes through it. Its buffers are not Lua's memory: a long one is given
+ * back at once, and the one that a decode loses when Lua's memory runs out in the middle is freed
+ * before the next. The linker's --wrap shows that one here.
  *
- * Process: who runs scripts. Locks: none. Fails: errors of the script.
+ * Process: any that runs scripts. Locks: none. Fails: errors of the script.
  */
 #include <limits.h>
 #include <math.h>
@@ -20,12 +21,12 @@
 #define BYTES_OF_OTHERS 32   /* numbers, commas */
 #define BYTES_OF_NULL 5      /* with a comma */
 
-/* Upvalues of encode. The last two are functions that tell and change how the library does it. */
+/* Upvalues of encode. The last two are functions that read and change the library's settings. */
 enum { SETTINGS = 1, LIBRARY, KEEP_BUFFER, SPARSE_ARRAY, UPVALUES = SPARSE_ARRAY };
 
-static const char long_text; /* key: KEEP_BUFFER of who may have a long buffer */
+static const char long_text; /* key: KEEP_BUFFER of the instance that may have a long buffer */
 
-/* ---- decode ---------------------------------------------------------------------------------------- */
+/* ---- decode ---------------------------------------------------------------------------------- */
 
 struct strbuf;
 struct strbuf *__real_strbuf_new(int len);
@@ -51,7 +52,7 @@ __wrap_strbuf_free(struct strbuf *s)
     __real_strbuf_free(s);
 }
 
-/* ---- encode ---------------------------------------------------------------------------------------- */
+/* ---- encode ---------------------------------------------------------------------------------- */
 
 struct measure {
     lua_State *lua;
@@ -61,7 +62,8 @@ struct measure {
     bool has_empty_array; /* which the library would write as {} */
 };
 
-/* The table on top has so many values, and this is its highest key: how many of an array's places are empty? */
+/* The table on top has so many values, and this is its highest key: how many of an array's places
+ * are empty? */
 static size_t
 count_empty(const struct measure *m, lua_Number most, size_t values)
 {
@@ -79,7 +81,7 @@ count_empty(const struct measure *m, lua_Number most, size_t values)
     return (size_t)fmin(fmin(most, longest), (lua_Number)BYTES_MAX);
 }
 
-static void measure(struct measure *m, unsigned level);
+static void measure_value(struct measure *m, unsigned level);
 
 static void
 measure_table(struct measure *m, unsigned level)
@@ -94,7 +96,7 @@ measure_table(struct measure *m, unsigned level)
         most = key > most ? key : most;
         if (lua_type(lua, -2) == LUA_TSTRING)
             m->bytes += lua_objlen(lua, -2) * BYTES_OF_CHARACTER;
-        measure(m, level + 1);
+        measure_value(m, level + 1);
         if (m->refused || m->bytes > BYTES_MAX) {
             lua_pop(lua, 2);
             return;
@@ -107,7 +109,7 @@ measure_table(struct measure *m, unsigned level)
 
 /* Adds what the value on top becomes. Recursion ends at LEVELS_MAX. */
 static void
-measure(struct measure *m, unsigned level)
+measure_value(struct measure *m, unsigned level)
 {
     lua_State *lua = m->lua;
     if (++m->values % SCRIPT_LOOK_EVERY == 0)
@@ -122,7 +124,8 @@ measure(struct measure *m, unsigned level)
         measure_table(m, level);
 }
 
-/* Has the library keep its buffer from call to call or not; the function that does it is on top. Returns what it did. */
+/* Sets whether the library keeps its buffer between calls, by the function on top. Returns the
+ * previous setting. */
 static bool
 keep_buffer(lua_State *lua, bool keep)
 {
@@ -136,7 +139,8 @@ keep_buffer(lua_State *lua, bool keep)
     return kept;
 }
 
-/* A buffer that the library does not keep would be lost at an error; one that it keeps is freed when it is told not to. */
+/* A buffer that the library does not keep would be lost at an error; one that it keeps is freed
+ * when it is told not to. */
 static int
 encode_long(lua_State *lua)
 {
@@ -163,7 +167,7 @@ json_encode(lua_State *lua)
     struct measure m = {.lua = lua};
     if (lua_gettop(lua) != 1)
         return script_behind_call(lua);
-    measure(&m, 1);
+    measure_value(&m, 1);
     if (m.bytes > BYTES_MAX)
         return luaL_error(lua, "Cannot serialise, the text would be too long");
     int results = m.bytes > BYTES_KEPT ? encode_long(lua) : script_behind_call(lua);
@@ -172,7 +176,7 @@ json_encode(lua_State *lua)
     return results;
 }
 
-/* ---- the library ------------------------------------------------------------------------------------- */
+/* ---- the library ----------------------------------------------------------------------------- */
 
 #if LUA_VERSION_NUM >= 503
 /* Lua 5.1 has no stack for more levels, which is what ends the library's recursion there. */

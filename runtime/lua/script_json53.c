@@ -1,11 +1,12 @@
 /* script_json53.c - 64-bit integers in cjson, which knows doubles alone.
  *
- * The library reads a number with fpconv_strtod and gives it to lua_pushnumber; it gets one from lua_tonumberx and writes it with
- * fpconv_g_fmt. The linker's --wrap puts these functions in the place of those, for cjson alone (module.am). The first of each pair
- * notes an integer, and the second takes it.
+ * The library reads a number with fpconv_strtod and gives it to lua_pushnumber; it gets one from
+ * lua_tonumberx and writes it with fpconv_g_fmt. The linker's --wrap puts these functions in the
+ * place of those, for cjson alone (module.am). The first of each pair notes an integer, and the
+ * second takes it.
  *
  * Source: lua-cjson 2.1.0, json_append_number and json_next_number_token.
- * Process: who runs scripts. Locks: none. Fails: as the functions that they stand for.
+ * Process: any that runs scripts. Locks: none. Fails: as the functions that they stand for.
  */
 #include <errno.h>
 #include <stdio.h>

@@ -27,7 +27,8 @@ enum { SETTINGS = 1, LIBRARY, MARKS_ARRAYS, UPVALUES = MARKS_ARRAYS };
 
 static const char array_metatable; /* key in the registry */
 
-/* The next of these brackets that stands outside of strings; the NUL at the end if there is none. */
+/* The next of these brackets that stands outside of strings; the NUL at the end if there is
+ * none. */
 static const char *
 next_bracket(const char *at, const char *brackets)
 {
@@ -166,7 +167,7 @@ script_json_array_is_marked(lua_State *lua)
 
 struct encoded {
     char *text;
-    size_t at; /* behind the opening bracket of the last table that the walk has met */
+    size_t at; /* after the opening bracket of the last table that the walk has met */
     unsigned tables;
 };
 

@@ -1,13 +1,13 @@
 /* script_libs.c - opens the libraries of scripts: what both versions of Lua have in common.
  *
- * Process: who runs scripts. Locks: none. Fails: errors of the script.
+ * Process: any that runs scripts. Locks: none. Fails: errors of the script.
  */
 #include "runtime/lua/script_libs.h"
 
 #include <string.h>
 
 #define HEX_DIGITS_MAX 8
-#define LAST_BITS 0x1.8p52 /* added to a double it has that one's whole part end in the last bit */
+#define LAST_BITS 0x1.8p52 /* adding it moves a double's whole part into the lowest bits */
 
 void
 script_libs_open(lua_State *lua, const luaL_Reg *libraries, const char *const *removed)
@@ -26,7 +26,7 @@ script_libs_open(lua_State *lua, const luaL_Reg *libraries, const char *const *r
     lua_pop(lua, 1);
 }
 
-/* The library takes the last 32 bits for the number of digits, and cannot turn the smallest one round
+/* The library takes the last 32 bits for the number of digits, and cannot negate the smallest one
  * (CVE-2024-31449). */
 static int
 bit_tohex(lua_State *lua)
@@ -56,12 +56,12 @@ script_libs_add(lua_State *lua)
     lua_getglobal(lua, "cmsgpack");
     lua_pushliteral(lua, "cmsgpack");
     lua_setfield(lua, -2, "_NAME");
-    lua_pushliteral(lua, "lua-cmsgpack 0.4.0"); /* which it answers as */
+    lua_pushliteral(lua, "lua-cmsgpack 0.4.0"); /* the version that it imitates */
     lua_setfield(lua, -2, "_VERSION");
     lua_pop(lua, 1);
 }
 
-/* ---- functions in front of a library's ---- */
+/* ---- wrappers of library functions ---- */
 
 void
 script_behind_put(lua_State *lua, const char *name, lua_CFunction function)

@@ -1,12 +1,13 @@
 /* script_msgpack.c - the library `cmsgpack` of Redis's scripts: Lua values as MessagePack and back.
  *
- * Numbers that are whole become the shortest integer, others a float if that is exact, else a double. A table whose keys are
- * 1 to n is an array, any other a map; tables nested deeper than 16 become nil, and so do functions and the like.
+ * Numbers that are whole become the shortest integer, others a float if that is exact, else a
+ * double. A table whose keys are 1 to n is an array, any other a map; tables nested deeper than 16
+ * become nil, and so do functions and the like.
  *
  * What is packed grows in a userdata of Lua's, so an error in the middle leaves nothing behind.
  *
  * Source: the MessagePack specification, and what redis-server 7.0.15 answers.
- * Process: who runs scripts. Locks: none. Fails: errors of the script.
+ * Process: any that runs scripts. Locks: none. Fails: errors of the script.
  */
 #include <limits.h>
 #include <stdint.h>
@@ -16,13 +17,12 @@
 #include "runtime/lua/script_vm.h"
 
 #define NESTING_MAX 16
-#define UNPACK_NESTING_MAX                                                                         \
-    1000 /* each level takes of the C stack, and anybody may have written what is read */
+#define UNPACK_NESTING_MAX 1000 /* each level takes C stack, and the input is untrusted */
 #define ROOM_FIRST 256
 
-/* ---- packing --------------------------------------------------------------------------------------- */
+/* ---- packing --------------------------------------------------------------------------------- */
 
-struct out {
+struct packer {
     lua_State *lua;
     int slot; /* of the userdata on the stack */
     char *data;
@@ -31,7 +31,7 @@ struct out {
 };
 
 static void
-add_bytes(struct out *o, const void *bytes, size_t n)
+add_bytes(struct packer *o, const void *bytes, size_t n)
 {
     if (n > o->room - o->n) {
         size_t room = 2 * (o->n + n);
@@ -48,7 +48,7 @@ add_bytes(struct out *o, const void *bytes, size_t n)
 
 /* A type byte and n bytes of a number, the highest first. */
 static void
-add_number(struct out *o, unsigned type, uint64_t value, unsigned n)
+add_number(struct packer *o, unsigned type, uint64_t value, unsigned n)
 {
     char bytes[9] = {(char)type};
     for (unsigned i = 0; i < n; i++)
@@ -56,16 +56,17 @@ add_number(struct out *o, unsigned type, uint64_t value, unsigned n)
     add_bytes(o, bytes, 1 + n);
 }
 
-/* How a string, array or map says its length: within the type byte if it is short, else behind a type for each size. */
-struct head {
+/* How a string, array or map encodes its length: within the type byte if it is short, else after a
+ * type for each size. */
+struct length_types {
     uint8_t small, small_max, one, two, four; /* one 0: there is no such type */
 };
-static const struct head string_head = {0xa0, 31, 0xd9, 0xda, 0xdb};
-static const struct head array_head = {0x90, 15, 0, 0xdc, 0xdd};
-static const struct head map_head = {0x80, 15, 0, 0xde, 0xdf};
+static const struct length_types string_head = {0xa0, 31, 0xd9, 0xda, 0xdb};
+static const struct length_types array_head = {0x90, 15, 0, 0xdc, 0xdd};
+static const struct length_types map_head = {0x80, 15, 0, 0xde, 0xdf};
 
 static void
-add_head(struct out *o, const struct head *h, size_t n)
+add_head(struct packer *o, const struct length_types *h, size_t n)
 {
     if (n <= h->small_max)
         add_number(o, (unsigned)(h->small | n), 0, 0);
@@ -78,7 +79,7 @@ add_head(struct out *o, const struct head *h, size_t n)
 }
 
 static void
-add_integer(struct out *o, int64_t n)
+add_integer(struct packer *o, int64_t n)
 {
     uint64_t bits = (uint64_t)n;
     if (n >= -32 && n <= INT8_MAX)
@@ -103,7 +104,7 @@ add_integer(struct out *o, int64_t n)
 
 /* The number on top. */
 static void
-add_lua_number(struct out *o)
+add_lua_number(struct packer *o)
 {
     lua_Number number = lua_tonumber(o->lua, -1);
     int64_t whole = lua_both_whole(o->lua, -1);
@@ -138,7 +139,7 @@ is_array(lua_State *lua, size_t *count)
 
 /* Packs the value on top and takes it off. Recursion ends at NESTING_MAX. */
 static void
-add_value(struct out *o, unsigned level)
+add_value(struct packer *o, unsigned level)
 {
     lua_State *lua = o->lua;
     int type = lua_type(lua, -1);
@@ -179,7 +180,7 @@ msgpack_pack(lua_State *lua)
     int n = lua_gettop(lua);
     if (n == 0)
         return luaL_argerror(lua, 0, "MessagePack pack needs input.");
-    struct out o = {.lua = lua, .slot = n + 1, .room = ROOM_FIRST};
+    struct packer o = {.lua = lua, .slot = n + 1, .room = ROOM_FIRST};
     luaL_checkstack(lua, 2, "Too many arguments for MessagePack pack.");
     o.data = lua_newuserdata(lua, o.room);
     for (int i = 1; i <= n; i++) {
@@ -190,16 +191,16 @@ msgpack_pack(lua_State *lua)
     return 1;
 }
 
-/* ---- unpacking --------------------------------------------------------------------------------------- */
+/* ---- unpacking ------------------------------------------------------------------------------- */
 
-struct in {
+struct unpacker {
     lua_State *lua;
     const unsigned char *at;
     size_t left;
 };
 
 static const unsigned char *
-take_bytes(struct in *in, size_t n)
+take_bytes(struct unpacker *in, size_t n)
 {
     const unsigned char *at = in->at;
     if (n > in->left)
@@ -210,7 +211,7 @@ take_bytes(struct in *in, size_t n)
 }
 
 static uint64_t
-take_number(struct in *in, unsigned n)
+take_number(struct unpacker *in, unsigned n)
 {
     const unsigned char *p = take_bytes(in, n);
     uint64_t value = 0;
@@ -219,16 +220,16 @@ take_number(struct in *in, unsigned n)
     return value;
 }
 
-static void push_value(struct in *in, unsigned level);
+static void push_value(struct unpacker *in, unsigned level);
 
 static void
-push_string(struct in *in, size_t n)
+push_string(struct unpacker *in, size_t n)
 {
     lua_pushlstring(in->lua, (const char *)take_bytes(in, n), n);
 }
 
 static void
-push_array(struct in *in, size_t n, unsigned level)
+push_array(struct unpacker *in, size_t n, unsigned level)
 {
     lua_newtable(in->lua);
     for (size_t i = 1; i <= n; i++) {
@@ -238,7 +239,7 @@ push_array(struct in *in, size_t n, unsigned level)
 }
 
 static void
-push_map(struct in *in, size_t n, unsigned level)
+push_map(struct unpacker *in, size_t n, unsigned level)
 {
     lua_newtable(in->lua);
     while (n-- > 0) {
@@ -249,7 +250,7 @@ push_map(struct in *in, size_t n, unsigned level)
 }
 
 static void
-push_float(struct in *in)
+push_float(struct unpacker *in)
 {
     uint32_t bits = (uint32_t)take_number(in, 4);
     float number;
@@ -258,7 +259,7 @@ push_float(struct in *in)
 }
 
 static void
-push_double(struct in *in)
+push_double(struct unpacker *in)
 {
     uint64_t bits = take_number(in, 8);
     lua_Number number;
@@ -266,9 +267,9 @@ push_double(struct in *in)
     lua_pushnumber(in->lua, number);
 }
 
-/* What the type byte tells by itself. */
+/* Pushes a value whose type byte holds its number or length. */
 static void
-push_small(struct in *in, unsigned type, unsigned level)
+push_small(struct unpacker *in, unsigned type, unsigned level)
 {
     if (type < 0x80)
         lua_both_push_whole(in->lua, type);
@@ -285,7 +286,7 @@ push_small(struct in *in, unsigned type, unsigned level)
 }
 
 static void
-push_value(struct in *in, unsigned level)
+push_value(struct unpacker *in, unsigned level)
 {
     lua_State *lua = in->lua;
     luaL_checkstack(
@@ -343,9 +344,10 @@ push_value(struct in *in, unsigned level)
     }
 }
 
-/* Unpacks up to `most` values from the offset on. `resume`: in front of them stands where to go on, or -1 at the end. */
+/* Unpacks up to `most` values from the offset on. With `resume` the next offset precedes them, or
+ * -1 at the end. */
 static int
-unpack(lua_State *lua, lua_Integer most, lua_Integer offset, bool resume)
+unpack_values(lua_State *lua, lua_Integer most, lua_Integer offset, bool resume)
 {
     size_t n;
     const char *bytes = luaL_checklstring(lua, 1, &n);
@@ -355,7 +357,7 @@ unpack(lua_State *lua, lua_Integer most, lua_Integer offset, bool resume)
     if ((size_t)offset > n)
         return luaL_error(
             lua, "Start offset %d greater than input length %d.", (int)offset, (int)n);
-    struct in in = {
+    struct unpacker in = {
         .lua = lua, .at = (const unsigned char *)bytes + offset, .left = n - (size_t)offset};
     int values = 0;
     lua_settop(lua, 1);
@@ -371,20 +373,21 @@ unpack(lua_State *lua, lua_Integer most, lua_Integer offset, bool resume)
 static int
 msgpack_unpack(lua_State *lua)
 {
-    return unpack(lua, INT_MAX, 0, false);
+    return unpack_values(lua, INT_MAX, 0, false);
 }
 
 static int
 msgpack_unpack_one(lua_State *lua)
 {
-    return unpack(lua, 1, luaL_optinteger(lua, 2, 0), true);
+    return unpack_values(lua, 1, luaL_optinteger(lua, 2, 0), true);
 }
 
 static int
 msgpack_unpack_limit(lua_State *lua)
 {
     lua_Integer most = luaL_checkinteger(lua, 2), offset = luaL_optinteger(lua, 3, 0);
-    return unpack(lua, most == 0 && offset == 0 ? INT_MAX : most, offset, most != 0 || offset != 0);
+    return unpack_values(
+        lua, most == 0 && offset == 0 ? INT_MAX : most, offset, most != 0 || offset != 0);
 }
 
 const luaL_Reg script_msgpack_functions[] = {

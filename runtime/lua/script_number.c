@@ -1,7 +1,7 @@
-/* script_number.c - see script_number.h.
+/* script_number.c - truncates doubles as x86-64 does (see script_number.h).
  *
- * C leaves open what becomes of numbers that are too large. redis-server answers what the processor makes of them, x86-64's, and so do
- * these.
+ * C leaves open what becomes of numbers that are too large. redis-server answers what the processor
+ * makes of them, x86-64's, and so do these.
  */
 #include "runtime/lua/script_number.h"
 

@@ -1,4 +1,6 @@
-/* script_ops.c - see script_ops.h: the table of the version for which this file is compiled. */
+/* script_ops.c - fills the table of functions for the version that this file is compiled for (see
+ * script_ops.h).
+ */
 #include "runtime/lua/script_ops.h"
 
 #include "lib/base/buf.h"
@@ -7,7 +9,7 @@
 #include "runtime/lua/script_call.h"
 #include "runtime/lua/script_vm.h"
 
-/* ---- what scripts and functions see ---------------------------------------------------------------- */
+/* ---- what scripts and functions see ---------------------------------------------------------- */
 
 static int
 prepare_scripts(lua_State *lua)
@@ -17,7 +19,7 @@ prepare_scripts(lua_State *lua)
     return 0;
 }
 
-/* What scripts have and functions have not. */
+/* Scripts have these, and functions do not. */
 static const char *const removed[] = {"breakpoint", "debug", "replicate_commands"};
 
 static int
@@ -37,7 +39,7 @@ prepare_functions(lua_State *lua)
 }
 
 static struct script_vm *
-create(struct script_engine *owner, size_t bytes_max, bool functions)
+create_vm(struct script_engine *owner, size_t bytes_max, bool functions)
 {
     struct script_vm *vm = script_vm_create(owner, bytes_max);
     if (!vm ||
@@ -47,7 +49,7 @@ create(struct script_engine *owner, size_t bytes_max, bool functions)
     return NULL;
 }
 
-/* ---- memory ---------------------------------------------------------------------------------------- */
+/* ---- memory ---------------------------------------------------------------------------------- */
 
 static int
 collect_all(lua_State *lua)
@@ -57,15 +59,15 @@ collect_all(lua_State *lua)
 }
 
 static void
-collect(struct script_vm *vm)
+collect_garbage(struct script_vm *vm)
 {
     if (lua_both_protect(vm->lua, collect_all, NULL) != 0)
         lua_pop(vm->lua, 1);
 }
 
-/* ---- compiled functions ---------------------------------------------------------------------------- */
+/* ---- compiled functions ---------------------------------------------------------------------- */
 
-struct text {
+struct compile_job {
     const char *text, *name;
     size_t n;
     struct buf *error;
@@ -73,9 +75,9 @@ struct text {
 };
 
 static int
-load(lua_State *lua)
+load_text(lua_State *lua)
 {
-    struct text *t = lua_touserdata(lua, 1);
+    struct compile_job *t = lua_touserdata(lua, 1);
     int status = script_vm_load(lua, t->text, t->n, t->name);
     if (status == 0) {
         t->function = luaL_ref(lua, LUA_REGISTRYINDEX);
@@ -87,10 +89,10 @@ load(lua_State *lua)
 }
 
 static int
-compile(struct script_vm *vm, const char *text, size_t n, const char *name, struct buf *error)
+compile_text(struct script_vm *vm, const char *text, size_t n, const char *name, struct buf *error)
 {
-    struct text t = {.text = text, .name = name, .n = n, .error = error};
-    if (lua_both_protect(vm->lua, load, &t) == 0)
+    struct compile_job t = {.text = text, .name = name, .n = n, .error = error};
+    if (lua_both_protect(vm->lua, load_text, &t) == 0)
         return t.function;
     lua_pop(vm->lua, 1);
     buf_append_str(error, "not enough memory");
@@ -98,7 +100,7 @@ compile(struct script_vm *vm, const char *text, size_t n, const char *name, stru
 }
 
 static void
-forget(struct script_vm *vm, int function)
+forget_function(struct script_vm *vm, int function)
 {
     luaL_unref(vm->lua, LUA_REGISTRYINDEX, function);
 }
@@ -106,12 +108,12 @@ forget(struct script_vm *vm, int function)
 const struct script_ops SCRIPT_OPS = {
     .version = SCRIPT_VERSION,
     .engine = SCRIPT_ENGINE,
-    .create = create,
+    .create = create_vm,
     .destroy = script_vm_destroy,
-    .collect = collect,
+    .collect = collect_garbage,
     .stop = script_vm_stop,
-    .compile = compile,
-    .forget = forget,
+    .compile = compile_text,
+    .forget = forget_function,
     .call = script_call,
     .load_library = function_register_all,
 };

@@ -1,7 +1,7 @@
-/* script_random.c - see script_random.h.
+/* script_random.c - math.random by the formula of drand48 (see script_random.h).
  *
  * Source: POSIX, drand48; what redis-server 7.0.15 answers.
- * Process: who runs scripts. Locks: none. Fails: errors of the script.
+ * Process: any that runs scripts. Locks: none. Fails: errors of the script.
  */
 #include "runtime/lua/script_random.h"
 
@@ -16,18 +16,18 @@
 #define BITS 31 /* of a draw */
 
 static uint32_t
-draw(struct script_vm *vm)
+draw_bits(struct script_vm *vm)
 {
     vm->random = (vm->random * STEP + ADD) & MASK;
     return (uint32_t)(vm->random >> (48 - BITS));
 }
 
-/* From 0 to `most`, which is more than one draw can tell. */
+/* Draws from 0 to `most`, which needs more bits than one draw has. */
 static uint64_t
 draw_long(struct script_vm *vm, uint64_t bits, uint64_t most)
 {
-    bits = bits << BITS ^ draw(vm);
-    bits = bits << BITS ^ draw(vm);
+    bits = bits << BITS ^ draw_bits(vm);
+    bits = bits << BITS ^ draw_bits(vm);
     return most == UINT64_MAX ? bits : bits % (most + 1);
 }
 
@@ -35,7 +35,7 @@ static int
 math_random(lua_State *lua)
 {
     struct script_vm *vm = script_vm_of(lua);
-    uint32_t bits = draw(vm);
+    uint32_t bits = draw_bits(vm);
     lua_Number part = (lua_Number)(bits % INT32_MAX) / (lua_Number)INT32_MAX;
     int n = lua_gettop(lua);
     if (n == 0) {

@@ -4,7 +4,7 @@
 
 #include "runtime/lua/script_ops.h"
 
-#define SCRIPT_RANDOM_LOW 0x330Eull /* which drand48 has a seed end in */
+#define SCRIPT_RANDOM_LOW 0x330Eull /* the low bits of a drand48 seed */
 
 static inline void
 script_random_seed(struct script_vm *vm, uint32_t seed)

@@ -1,7 +1,9 @@
-/* script_reply.c - see script_reply.h.
+/* script_reply.c - converts between RESP and Lua values (see script_reply.h).
  *
- * Source: redis-server's documentation of its Lua API, "Data type conversion", and what version 7.0.15 answers.
- * Process: who runs scripts. Locks: none. Fails: pushing may raise Lua errors for want of memory.
+ * Source: redis-server's documentation of its Lua API, "Data type conversion", and what version
+ * 7.0.15 answers.
+ * Process: any that runs scripts. Locks: none. Fails: pushing may raise Lua errors for lack of
+ * memory.
  */
 #include "runtime/lua/script_reply.h"
 
@@ -11,11 +13,11 @@
 #include "runtime/lua/script_vm.h"
 
 #define NESTING_MAX 1990 /* of what a script returns; redis-server's stack ends there */
-#define REPLY_PART 2     /* times the memory of scripts: more has the same values often */
+#define REPLY_PART 2     /* times the scripts' memory; a longer reply repeats values */
 #define SAFE_DIGITS 18   /* so many cannot overflow */
 #define FORMAT_BYTES 3   /* of a verbatim string, and a colon */
 
-/* ---- a reply as a value ------------------------------------------------------------------------------ */
+/* ---- a reply as a value ---------------------------------------------------------------------- */
 
 struct line {
     const char *text;
@@ -26,7 +28,7 @@ struct line {
 static struct line
 read_line(const char *at)
 {
-    /* no line has another one; a sanitizer's strstr would look at the whole reply for each */
+    /* A line has no other CR. A sanitizer's strstr would scan the whole reply for each line. */
     const char *end = rawmemchr(at, '\r');
     return (struct line){.text = at, .n = (size_t)(end - at), .behind = end + 2};
 }
@@ -151,7 +153,7 @@ script_reply_push(lua_State *lua, const char *at)
     case '~':
         return push_keyed(lua, line, *at == '%');
     case '|':
-        at = push_keyed(lua, line, true); /* attributes of what follows are nobody's */
+        at = push_keyed(lua, line, true); /* attributes are dropped */
         lua_pop(lua, 1);
         return script_reply_push(lua, at);
     case ':':
@@ -181,7 +183,7 @@ script_reply_push(lua_State *lua, const char *at)
     return line.behind;
 }
 
-/* ---- a value as a reply --------------------------------------------------------------------------------- */
+/* ---- a value as a reply ---------------------------------------------------------------------- */
 
 struct writer {
     lua_State *lua;
@@ -316,9 +318,9 @@ write_table(struct writer *w, unsigned level)
     lua_pop(lua, 1);
 }
 
-/* A few tables that are in each other many times make a reply without an end. */
+/* A few tables that contain each other many times would make an endless reply. */
 static void
-look_at_length(struct writer *w)
+check_reply_length(struct writer *w)
 {
     if (++w->values % SCRIPT_LOOK_EVERY == 0)
         script_vm_look(w->lua);
@@ -334,7 +336,7 @@ write_value(struct writer *w, unsigned level)
 {
     lua_State *lua = w->lua;
     size_t n;
-    look_at_length(w);
+    check_reply_length(w);
     if (level > NESTING_MAX || !lua_checkstack(lua, 6)) {
         resp_out_error(w->out, "ERR reached lua stack limit");
         lua_pop(lua, 1);

@@ -1,4 +1,4 @@
-/* script_run.c - see script_run.h. */
+/* script_run.c - takes a script's shards, runs it, and undoes it if needed (see script_run.h). */
 #include "runtime/lua/script_run.h"
 
 #include <stddef.h>
@@ -22,7 +22,7 @@
 
 #define UNNAMED_SHARDS_MAX 4
 
-/* ---- looking at a script while it runs ------------------------------------------------------------ */
+/* ---- checking a script while it runs ---- */
 
 void
 script_stop(struct script_engine *s)
@@ -32,9 +32,9 @@ script_stop(struct script_engine *s)
     vm->ops->stop(vm);
 }
 
-/* Tells others that the script runs, and looks whether it may go on. */
+/* Reports that the script runs, and stops it if it was killed or must move. */
 static void
-look_at(struct script_engine *s)
+check_script(struct script_engine *s)
 {
     struct script_run *run = s->run;
     struct cmd *outer = run->block.outer;
@@ -50,23 +50,23 @@ look_at(struct script_engine *s)
 }
 
 static void
-look(struct script_vm *vm)
+check_script_if_due(struct script_vm *vm)
 {
     const struct exec_timer *timer = &vm->owner->run->timer;
     if (exec_timer_is_due(timer, ticks_now(timer->ns_per_tick)))
-        look_at(vm->owner);
+        check_script(vm->owner);
 }
 
 void
 script_run_look(struct engine *e)
 {
     if (e->scripts && e->scripts->run)
-        look_at(e->scripts);
+        check_script(e->scripts);
     else if (e->functions && e->functions->script.run)
-        look_at(&e->functions->script);
+        check_script(&e->functions->script);
 }
 
-/* ---- running ----------------------------------------------------------------------------------------- */
+/* ---- running --------------------------------------------------------------------------------- */
 
 /* The error of a script that was killed. */
 static void
@@ -76,15 +76,15 @@ reply_killed(struct cmd *c, const struct script_what *what)
         what->eval ? "SCRIPT" : "FUNCTION");
 }
 
-/* Replies unless the function was stopped by what its commands want. */
+/* Replies, unless the script was stopped because of tx->want. */
 static void
-run(const struct script_run *r)
+run_in_vm(const struct script_run *r)
 {
     struct script_vm *vm = r->what->vm;
     struct cmd *c = r->block.outer;
     size_t mark = c->out->buf->len;
     script_look outer = vm->look;
-    vm->look = look;
+    vm->look = check_script_if_due;
     bool replied = vm->ops->call(vm);
     vm->look = outer;
     vm->stopped = false;
@@ -99,7 +99,7 @@ run(const struct script_run *r)
         script_busy_end(c->engine, c->tx->want != SHM_WANT_NOTHING);
 }
 
-/* May the script run now, by what it says of itself? False: an error was replied. */
+/* Do the script's flags let it run now? False: an error was replied. */
 static bool
 may_begin(struct cmd *c, const struct script_what *what, bool over_limit)
 {
@@ -147,8 +147,8 @@ script_read_keys(struct cmd *c, struct script_what *what, const char *no_number)
     return n >= 0 && n <= c->argc - 3;
 }
 
-/* Has the script run again with these. One that has named few of its keys would begin anew for each shard, so from some on
- * it gets all. */
+/* Makes the script run again with these shards. One that names few of its keys would restart for
+ * each shard, so beyond UNNAMED_SHARDS_MAX it gets all. */
 static void
 need_shards(struct engine *e, const uint16_t *ids, unsigned n)
 {
@@ -202,7 +202,7 @@ roll_back(struct script_engine *s, const struct script_run *r, const struct exec
 
 /* In a cluster: the keys of a call may be another node's, or not the script's. */
 static const char *
-refuses(struct exec_block *b, struct cmd *c)
+refuses_foreign_keys(struct exec_block *b, struct cmd *c)
 {
     struct script_run *r = (struct script_run *)((char *)b - offsetof(struct script_run, block));
     const struct exec_state *x = &c->engine->exec;
@@ -214,7 +214,7 @@ refuses(struct exec_block *b, struct cmd *c)
     return foreign;
 }
 
-/* Has a library changed since the function was looked up? Then the call begins anew (tx->want).
+/* Has a library changed since the function was looked up? Then the call runs again (tx->want).
  *
  * A change of libraries needs all shards. So if the process holds one, the answer stays true until
  * the commit. The next try takes a shard before it begins, which keeps further changes waiting. */
@@ -245,7 +245,7 @@ run_block(struct cmd *c, struct script_engine *s, const struct script_what *what
         ((what->flags & SCRIPT_COMPAT) || !(what->flags & SCRIPT_NO_WRITES));
     r.rolls_back = (what->flags & SCRIPT_ROLLS_BACK) || (c->session->flags & SESSION_ROLLS_BACK);
     exec_block_init(&r.block, c);
-    r.block.refuses = refuses;
+    r.block.refuses = refuses_foreign_keys;
     script_engine_mark(c->engine, s);
     exec_add_shards(c, r.block.shards);             /* of the declared keys */
     for (unsigned i = 0; i < EXEC_SHARD_WORDS; i++) /* and what the last run was found to need */
@@ -272,7 +272,7 @@ run_block(struct cmd *c, struct script_engine *s, const struct script_what *what
         c->engine->exec.script_time_us = 0;
     struct exec_keys outer_keys = exec_keys_enter(&c->engine->exec);
     r.timer = exec_timer_start(c->engine->control->ns_per_tick);
-    run(&r);
+    run_in_vm(&r);
     exec_keys_leave(&c->engine->exec, outer_keys);
     c->engine->exec.in_script = inner;
     s->run = outer;

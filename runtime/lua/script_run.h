@@ -1,19 +1,20 @@
-/* script_run.h - runs a compiled script or function in one transaction with the commands that it calls.
+/* script_run.h - runs a compiled script or function in one transaction with the commands that it
+ * calls.
  *
  *     the function in a VM, keys and arguments in the request
- *     script_run(c, s, &what)        replies; or tx->want says that all is undone and comes again
+ *     script_run(c, s, &what)        replies; or tx->want says that all is undone and runs again
  *
- * The shards of the declared keys are taken at once. A command that needs another one takes it if that
- * goes in order or the lock is free; else everything is undone and run again with it, so that nothing of the
- * first run shows: not in the data, the log, the statistics, or what the script sees of time and chance.
- * So it is when it begins anew in an offload worker. Only what the ACL refuses it counts in each run: in
- * ACL LOG, and in INFO's acl_access_denied_*.
+ * The shards of the declared keys are taken at once. A command that needs another one takes it if
+ * that goes in order or the lock is free; else everything is undone and run again with it, so that
+ * nothing of the first run shows: not in the data, the log, the statistics, or what the script sees
+ * of time and chance. The same holds when it runs again in an offload worker. Only ACL refusals
+ * count in each run: in ACL LOG, and in INFO's acl_access_denied_*.
  *
  * A script that fails keeps what its commands have changed, as with redis-server, unless it or its
- * session asks for a rollback (exec_savepoint.h). One that cannot go on
- * for other reasons (tx->want), or is killed, is stopped at its next instruction, whatever it catches.
+ * session asks for a rollback (exec_savepoint.h). One that cannot go on for other reasons
+ * (tx->want), or is killed, is stopped at its next instruction, whatever it catches.
  *
- * What becomes of the others while a script runs for long: script_busy.h.
+ * script_busy.h covers the other clients while a slow script runs.
  *
  * Process: workers, loaders. Locks: those of the commands. Crash: the transaction's.
  */
@@ -26,7 +27,7 @@
 #include "runtime/lua/script_engine.h"
 
 struct script_what {
-    char name[64];  /* SHA1 or function's name: errors tell it */
+    char name[64];  /* SHA1 or function's name, for errors */
     uint32_t flags; /* enum script_flag */
     struct script_vm *vm;
     int function;   /* its place in the VM's registry */
@@ -34,7 +35,7 @@ struct script_what {
     /* a script, whose keys and arguments are globals; else a function, which gets them */
     bool eval;
     uint64_t libraries; /* of a function: function_store_version before it was looked up */
-    int nkeys;          /* from argument SCRIPT_FIRST_KEY on; behind them stand the others */
+    int nkeys;          /* from argument SCRIPT_FIRST_KEY on; the other arguments follow */
 };
 #define SCRIPT_FIRST_KEY 3
 
@@ -55,19 +56,20 @@ struct script_run {
     bool silent;       /* redis.set_repl: the log gets nothing */
     bool stopped;      /* it must not go on */
     bool killed;
-    uint64_t looked; /* times that it was looked at: long ones are */
+    uint64_t looked; /* how often it was checked; only slow ones are */
     struct exec_timer timer;
 };
 
-/* Reads the number of keys, argument 2 of EVAL, FCALL and their like. False: an error was replied; no_number: the one for a text
- * that is none, NULL: the usual one. */
+/* Reads the number of keys, argument 2 of EVAL, FCALL and their like. False: an error was replied;
+ * no_number: the error for an argument that is not a number, or NULL for the usual one. */
 bool script_read_keys(struct cmd *c, struct script_what *what, const char *no_number);
-/* Takes those of the shards that are not held. False: tx->want, maybe that all is to be run again with them. */
+/* Takes those of the shards that are not held. False: tx->want, maybe that all is to be run again
+ * with them. */
 bool script_take_shards(struct cmd *c, const uint64_t set[EXEC_SHARD_WORDS]);
 /* False: an error was replied, or tx->want is set. */
 bool script_run(struct cmd *c, struct script_engine *s, const struct script_what *what);
-/* For a command that a script calls and that takes long: others see what runs, and this worker's
- * clients are answered, as while the script itself runs. */
+/* For a slow command that a script calls: reports the script to other processes, and answers this
+ * worker's clients, as while Lua runs. */
 void script_run_look(struct engine *e);
 /* From now on every instruction of the script raises an error. */
 void script_stop(struct script_engine *s);

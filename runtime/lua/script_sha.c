@@ -1,4 +1,4 @@
-/* script_sha.c - see script_sha.h. */
+/* script_sha.c - computes and caches the SHA1 of scripts (see script_sha.h). */
 #include "runtime/lua/script_sha.h"
 
 #include <openssl/sha.h>

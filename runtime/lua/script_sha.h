@@ -1,10 +1,10 @@
-/* script_sha.h - the names of scripts' texts: SHA1, in hexadecimal digits.
+/* script_sha.h - computes the SHA1 that names a script, in hexadecimal digits.
  *
- * EVAL brings the same few texts again and again, and a short script runs in less time than SHA1 takes.
- * So a worker keeps the last texts with their names, and compares the whole text instead.
+ * EVAL brings the same few texts again and again, and a short script runs in less time than SHA1
+ * takes. So a worker keeps the last texts with their names, and compares the whole text instead.
  *
- * Process: who runs scripts; a struct script_shas belongs to one process. Locks: none. Fails: never;
- * without private memory a name is made anew each time.
+ * Process: any that runs scripts; a struct script_shas belongs to one process. Locks: none. Fails:
+ * never; without private memory it computes the name each time.
  */
 #ifndef KVSTASH_LUA_SCRIPT_SHA_H
 #define KVSTASH_LUA_SCRIPT_SHA_H

@@ -1,10 +1,10 @@
-/* script_source.c - see script_source.h.
+/* script_source.c - finds long strings, and changes their brackets (see script_source.h).
  *
- * Most scripts have no two "[[" and are taken as they are. In the others all that can hold one is told apart: quoted strings, long strings,
- * comments. What is changed keeps its lines.
+ * Most scripts have no two "[[" and are taken as they are. In the others this distinguishes quoted
+ * strings, long strings and comments. Line numbers stay the same.
  *
  * Source: the reference manual of Lua 5.1, 2.1.
- * Process: who runs scripts. Locks: none. Fails: memory is an error of the script.
+ * Process: any that runs scripts. Locks: none. Fails: memory is an error of the script.
  */
 #include "runtime/lua/script_source.h"
 
@@ -16,21 +16,21 @@
 #define LEVEL_MAX 32 /* equals signs; a text that has them all in it is left as it is */
 
 /* A long string or comment: [==[text]==] */
-struct lengthy {
+struct long_string {
     const char *text, *close, *behind; /* close == behind: it has no end */
     size_t level;
 };
 
 /* The long bracket that opens at `at`; false: there is none. */
 static bool
-read_lengthy(const char *at, const char *end, struct lengthy *l)
+read_long_string(const char *at, const char *end, struct long_string *l)
 {
     const char *open = at + 1;
     while (open < end && *open == '=')
         open++;
     if (open >= end || *open != '[')
         return false;
-    *l = (struct lengthy){
+    *l = (struct long_string){
         .text = open + 1, .close = end, .behind = end, .level = (size_t)(open - at) - 1};
     for (const char *p = open + 1; (p = memchr(p, ']', (size_t)(end - p))) != NULL; p++) {
         const char *close = p + 1;
@@ -56,11 +56,11 @@ skip_quoted(const char *at, const char *end)
 
 /* The next long string or comment from *at on, and where it opens; false: there is none. */
 static bool
-next_lengthy(const char **at, const char *end, struct lengthy *l)
+next_long_string(const char **at, const char *end, struct long_string *l)
 {
     const char *p = *at;
     while (p < end) {
-        if (*p == '[' && read_lengthy(p, end, l)) {
+        if (*p == '[' && read_long_string(p, end, l)) {
             *at = p;
             return true;
         }
@@ -68,7 +68,7 @@ next_lengthy(const char **at, const char *end, struct lengthy *l)
             p = skip_quoted(p, end);
         } else if (end - p > 1 && p[0] == '-' && p[1] == '-') {
             p += 2;
-            if (p < end && *p == '[' && read_lengthy(p, end, l))
+            if (p < end && *p == '[' && read_long_string(p, end, l))
                 continue;
             p = p < end ? memchr(p, '\n', (size_t)(end - p)) : NULL;
             p = p ? p : end;
@@ -85,9 +85,9 @@ has_open(const char *text, const char *end)
     return memmem(text, (size_t)(end - text), "[[", 2) != NULL;
 }
 
-/* Equals signs that no bracket in the text has; 0: it has all. */
+/* Returns a number of equals signs that no bracket in the text has; 0: it has all. */
 static size_t
-free_level(const struct lengthy *l)
+free_level(const struct long_string *l)
 {
     char close[LEVEL_MAX + 2] = "]";
     for (size_t level = 1; level <= LEVEL_MAX; level++) {
@@ -112,12 +112,12 @@ bool
 script_source_push(lua_State *lua, const char *source, size_t n)
 {
     const char *at = source, *end = source + n, *first = memmem(source, n, "[[", 2);
-    struct lengthy l;
+    struct long_string l;
     luaL_Buffer text;
     if (!first || !has_open(first + 2, end))
         return false;
     luaL_buffinit(lua, &text);
-    while (next_lengthy(&at, end, &l)) {
+    while (next_long_string(&at, end, &l)) {
         size_t level = l.level == 0 && l.close < l.behind && has_open(l.text, l.close)
             ? free_level(&l)
             : l.level;

@@ -1,7 +1,8 @@
-/* script_source.h - source text on its way into the library.
+/* script_source.h - rewrites long strings in a script's source, so that Debian's Lua 5.1 accepts
+ * them.
  *
- * Debian's Lua refuses a long string that has "[[" in it ("nesting of [[...]] is deprecated"), which redis-server's takes. Such strings
- * and comments get other brackets: [=[ and ]=].
+ * Debian's Lua refuses a long string that has "[[" in it ("nesting of [[...]] is deprecated"),
+ * which redis-server's takes. Such strings and comments get other brackets: [=[ and ]=].
  */
 #ifndef KVSTASH_LUA_SCRIPT_SOURCE_H
 #define KVSTASH_LUA_SCRIPT_SOURCE_H
@@ -11,7 +12,7 @@
 
 #include <lua.h>
 
-/* Pushes the text as the library takes it. False: it does so as it is, and nothing was pushed. */
+/* Pushes the rewritten text. False: it needs no change, and nothing was pushed. */
 bool script_source_push(lua_State *lua, const char *source, size_t n);
 
 #endif

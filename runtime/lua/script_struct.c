@@ -1,11 +1,13 @@
-/* script_struct.c - the library `struct` of Redis's scripts: values packed into strings as C lays them out.
+/* script_struct.c - the library `struct` of Redis's scripts: values packed into strings as C lays
+ * them out.
  *
  *   options   > < big, little endian   ! n alignment (a power of 2)   x a zero byte
  *             b B h H l L T i I        integers of 1, 2, 8, 8, n or 4 bytes; capitals are unsigned
- *             f d                      float, double    s string with a zero behind it    cn n characters (c0: all of them)
+ *             f d                      float, double    s string with a zero after it    cn n
+ *             characters (c0: all of them)
  *
  * Source: the documentation of Lua's struct library, and what redis-server 7.0.15 answers.
- * Process: who runs scripts. Locks: none. Fails: errors of the script.
+ * Process: any that runs scripts. Locks: none. Fails: errors of the script.
  */
 #include <ctype.h>
 #include <limits.h>
@@ -83,9 +85,9 @@ read_size(struct form *f)
     }
 }
 
-/* Options that are no data. */
+/* Applies an option that stands for no data. */
 static void
-control(struct form *f)
+apply_control_option(struct form *f)
 {
     switch (f->option) {
     case ' ':
@@ -118,9 +120,9 @@ form_next(struct form *f)
     return true;
 }
 
-/* Bytes from the lowest to the highest, or the other way round. */
+/* Reverses the bytes if the format is big endian. */
 static void
-turn(const struct form *f, char *bytes, size_t n)
+swap_if_big_endian(const struct form *f, char *bytes, size_t n)
 {
     for (size_t i = 0; f->big && i < n / 2; i++) {
         char low = bytes[i];
@@ -129,7 +131,7 @@ turn(const struct form *f, char *bytes, size_t n)
     }
 }
 
-/* ---- pack ------------------------------------------------------------------------------------------ */
+/* ---- pack ------------------------------------------------------------------------------------ */
 
 static void
 add_integer(const struct form *f, luaL_Buffer *out, int arg)
@@ -139,7 +141,7 @@ add_integer(const struct form *f, luaL_Buffer *out, int arg)
     uint64_t value = lua_both_is_integer(f->lua, arg) ? (uint64_t)lua_tointeger(f->lua, arg)
                                                       : script_number_unsigned(number);
     memcpy(bytes, &value, sizeof value);
-    turn(f, bytes, f->size);
+    swap_if_big_endian(f, bytes, f->size);
     luaL_addlstring(out, bytes, f->size);
 }
 
@@ -149,7 +151,7 @@ add_float(const struct form *f, luaL_Buffer *out, lua_Number number)
     char bytes[sizeof number];
     float small = (float)number;
     memcpy(bytes, f->option == 'f' ? (void *)&small : (void *)&number, f->size);
-    turn(f, bytes, f->size);
+    swap_if_big_endian(f, bytes, f->size);
     luaL_addlstring(out, bytes, f->size);
 }
 
@@ -189,14 +191,14 @@ struct_pack(lua_State *lua)
         else if (f.size || strchr("iI", f.option))
             add_integer(&f, &out, arg++);
         else
-            control(&f);
+            apply_control_option(&f);
         f.position += f.size;
     }
     luaL_pushresult(&out);
     return 1;
 }
 
-/* ---- unpack ---------------------------------------------------------------------------------------- */
+/* ---- unpack ---------------------------------------------------------------------------------- */
 
 static void
 push_integer(const struct form *f, const char *data)
@@ -204,7 +206,7 @@ push_integer(const struct form *f, const char *data)
     char bytes[INTEGER_BYTES_MAX] = {0};
     uint64_t value;
     memcpy(bytes, data, f->size);
-    turn(f, bytes, f->size);
+    swap_if_big_endian(f, bytes, f->size);
     memcpy(&value, bytes, sizeof value);
     unsigned unused = f->size < sizeof value ? 64 - 8 * (unsigned)f->size : 0;
     if (isupper((unsigned char)f->option))
@@ -220,7 +222,7 @@ float_at(const struct form *f, const char *data)
     float small;
     double large;
     memcpy(bytes, data, f->size);
-    turn(f, bytes, f->size);
+    swap_if_big_endian(f, bytes, f->size);
     memcpy(&small, bytes, sizeof small);
     if (f->option == 'f')
         return (lua_Number)small;
@@ -228,7 +230,8 @@ float_at(const struct form *f, const char *data)
     return large;
 }
 
-/* How many of n bytes the option takes; c0 takes its size from the result in front of it, which goes. */
+/* Checks that the option fits into n bytes. c0 takes its size from the previous result, which it
+ * removes. */
 static void
 check_room(struct form *f, size_t n, int *results)
 {
@@ -281,7 +284,7 @@ struct_unpack(lua_State *lua)
         else {
             results--;
             if (f.option != 'x')
-                control(&f);
+                apply_control_option(&f);
         }
         f.position += f.size;
     }
@@ -298,7 +301,7 @@ struct_size(lua_State *lua)
         luaL_argcheck(lua, f.option != 's', 1, "option 's' has no fixed size");
         luaL_argcheck(lua, f.option != 'c' || f.size > 0, 1, "option 'c0' has no fixed size");
         if (!isalnum((unsigned char)f.option))
-            control(&f);
+            apply_control_option(&f);
         f.position += f.size;
     }
     lua_pushinteger(lua, (lua_Integer)f.position);

@@ -1,10 +1,11 @@
-/* script_view.c - tables that scripts may read and not change: globals, libraries, the strings' metatable.
+/* script_view.c - tables that scripts may read and not change: globals, libraries, the strings'
+ * metatable.
  *
- * Redis's own Lua has a flag in each table; library 5.3 has not. So scripts get a view: an empty table whose metatable reads
- * from the real one and refuses to write. What would look past the metatable (next, rawget, rawset, ...) is replaced by
- * functions that know views (script_base.c).
+ * Redis's own Lua has a flag in each table; library 5.3 has not. So scripts get a view: an empty
+ * table whose metatable reads from the real one and refuses to write. Functions that bypass
+ * metatables (next, rawget, rawset, ...) have replacements that respect views (script_base.c).
  *
- * Process: who runs scripts. Locks: none. Fails: errors of the script.
+ * Process: any that runs scripts. Locks: none. Fails: errors of the script.
  */
 #include "runtime/lua/script_libs.h"
 #include "runtime/lua/script_vm.h"
@@ -14,13 +15,13 @@ static const char views;  /* key in the registry: the view of each table */
 static const char guard;  /* key in the registry: what getmetatable shows of every view */
 
 static int
-refuse(lua_State *lua)
+refuse_write(lua_State *lua)
 {
     return luaL_error(lua, "Attempt to modify a readonly table");
 }
 
 static void
-push_behind(lua_State *lua)
+push_target_key(lua_State *lua)
 {
     lua_pushlightuserdata(lua, (void *)(uintptr_t)&behind);
 }
@@ -30,7 +31,7 @@ script_view_open(lua_State *lua, int index)
 {
     if (!lua_getmetatable(lua, index))
         return false;
-    push_behind(lua);
+    push_target_key(lua);
     lua_rawget(lua, -2);
     bool is_view = lua_istable(lua, -1);
     lua_remove(lua, -2);
@@ -39,7 +40,7 @@ script_view_open(lua_State *lua, int index)
     return is_view;
 }
 
-/* The view of the table on top, if there is one already, joins it there. */
+/* Pushes the view of the table on top, if there is one already. */
 static bool
 find_view(lua_State *lua)
 {
@@ -58,28 +59,28 @@ find_view(lua_State *lua)
     return found;
 }
 
-/* Sets fields of the metatable on top: the table below it is shown. */
+/* Makes the metatable on top show the table below it. */
 static void
-show(lua_State *lua)
+set_view_target(lua_State *lua)
 {
-    push_behind(lua);
+    push_target_key(lua);
     lua_pushvalue(lua, -3);
     lua_rawset(lua, -3);
     lua_pushvalue(lua, -2);
     lua_setfield(lua, -2, "__index");
 }
 
-/* The same, and nothing can be changed. */
+/* The same, and it refuses writes. */
 static void
 make_metatable(lua_State *lua)
 {
-    show(lua);
-    lua_pushcfunction(lua, refuse);
+    set_view_target(lua);
+    lua_pushcfunction(lua, refuse_write);
     lua_setfield(lua, -2, "__newindex");
 }
 
-/* Whoever could change a view's metatable would change the globals of all scripts. So they get an empty view,
- * whose own is itself. */
+/* A script that could change a view's metatable would change the globals of all scripts. So
+ * getmetatable returns an empty view, which is its own metatable. */
 static void
 push_guard(lua_State *lua)
 {
@@ -98,7 +99,7 @@ push_guard(lua_State *lua)
     script_vm_keep(lua, &guard);
 }
 
-/* Pushes a view of the table on top, which it joins there. */
+/* Pushes a new view of the table on top. */
 static void
 make_view(lua_State *lua)
 {
@@ -131,7 +132,7 @@ script_view_push(lua_State *lua)
         return;
     }
     make_view(lua);
-    note_view(lua); /* before what is in it, which may lead back here */
+    note_view(lua); /* before its contents, which may lead back here */
     lua_pushnil(lua);
     int key = lua_gettop(lua);
     while (lua_next(lua, -3)) { /* table, view, key, value */
@@ -158,6 +159,6 @@ void
 script_view_turn(lua_State *lua)
 {
     lua_getmetatable(lua, -2);
-    show(lua);
+    set_view_target(lua);
     lua_pop(lua, 2);
 }

@@ -1,10 +1,12 @@
-/* script_vm.c - see script_vm.h.
+/* script_vm.c - creates Lua states, and limits their memory (see script_vm.h).
  *
- * Lua throws away garbage step by step, when it has grown for long enough, and not because memory is short. So the allocator
- * notes when much is in use and has the next instruction interrupted, which is where all garbage can be collected. Each coroutine
- * has a hook of its own, so the linker's --wrap of lua_resume tells here which one runs.
+ * Lua collects garbage in steps as its heap grows, and not because memory is short. So the
+ * allocator notices when much is in use, and interrupts the next instruction, where a full
+ * collection is possible. Each coroutine has its own hook, so the linker's --wrap of lua_resume
+ * reports here which one runs.
  *
- * Process: who runs scripts. Locks: none. Fails: creation returns NULL; later errors are Lua's.
+ * Process: any that runs scripts. Locks: none. Fails: creation returns NULL; later errors are
+ * Lua's.
  */
 #include "runtime/lua/script_vm.h"
 
@@ -18,23 +20,23 @@
 
 static const char globals; /* key: the table behind the view that scripts see */
 
-/* ---- looking at what runs -------------------------------------------------------------------------- */
+/* ---- checking the running script ---- */
 
-static void hook(lua_State *lua, lua_Debug *event);
+static void instruction_hook(lua_State *lua, lua_Debug *event);
 
 /* Interrupts what runs at its next instruction. */
 static void
-interrupt(const struct script_vm *vm)
+interrupt_script(const struct script_vm *vm)
 {
-    lua_sethook(vm->running, hook, LUA_MASKCOUNT, 1);
+    lua_sethook(vm->running, instruction_hook, LUA_MASKCOUNT, 1);
 }
 
 static void
-run_next(struct script_vm *vm, lua_State *lua)
+switch_coroutine(struct script_vm *vm, lua_State *lua)
 {
     vm->running = lua;
     if (vm->stopped || vm->bytes > vm->collect_at)
-        interrupt(vm);
+        interrupt_script(vm);
 }
 
 lua_State *
@@ -42,14 +44,14 @@ script_vm_enter(lua_State *lua)
 {
     struct script_vm *vm = script_vm_of(lua);
     lua_State *outer = vm->running;
-    run_next(vm, lua);
+    switch_coroutine(vm, lua);
     return outer;
 }
 
 void
 script_vm_leave(struct script_vm *vm, lua_State *outer)
 {
-    run_next(vm, outer);
+    switch_coroutine(vm, outer);
 }
 
 void
@@ -61,7 +63,7 @@ script_vm_look(lua_State *lua)
     vm->allocated = 0;
     if (vm->look && !vm->stopped)
         vm->look(vm);
-    lua_sethook(lua, hook, LUA_MASKCOUNT, vm->stopped ? 1 : SCRIPT_LOOK_EVERY);
+    lua_sethook(lua, instruction_hook, LUA_MASKCOUNT, vm->stopped ? 1 : SCRIPT_LOOK_EVERY);
     if (!vm->stopped)
         return;
     lua_pushliteral(lua, "the script was stopped");
@@ -69,7 +71,7 @@ script_vm_look(lua_State *lua)
 }
 
 static void
-hook(lua_State *lua, lua_Debug *event)
+instruction_hook(lua_State *lua, lua_Debug *event)
 {
     (void)event;
     script_vm_look(lua);
@@ -79,10 +81,10 @@ void
 script_vm_stop(struct script_vm *vm)
 {
     vm->stopped = true;
-    interrupt(vm);
+    interrupt_script(vm);
 }
 
-/* ---- memory ------------------------------------------------------------------------------------------- */
+/* ---- memory ---------------------------------------------------------------------------------- */
 
 void
 script_vm_collect(lua_State *lua)
@@ -95,11 +97,11 @@ script_vm_collect(lua_State *lua)
 }
 
 static void *
-allocate(void *arg, void *old, size_t old_size, size_t size)
+allocate_for_lua(void *arg, void *old, size_t old_size, size_t size)
 {
     struct script_vm *vm = arg;
     if (!old)
-        old_size = 0; /* version 5.3 tells there what the block is for */
+        old_size = 0; /* version 5.3 passes the block's type there */
     if (size > old_size && size - old_size > vm->bytes_max - vm->bytes)
         return NULL;
     void *new = script_blocks_resize(&vm->blocks, old, old_size, size);
@@ -111,11 +113,11 @@ allocate(void *arg, void *old, size_t old_size, size_t size)
         vm->bytes_most = vm->bytes;
     vm->allocated += size;
     if ((vm->bytes > vm->collect_at || vm->allocated > LOOK_AFTER_BYTES) && vm->running)
-        interrupt(vm);
+        interrupt_script(vm);
     return new;
 }
 
-/* ---- the VM -------------------------------------------------------------------------------------------- */
+/* ---- the VM ---------------------------------------------------------------------------------- */
 
 struct script_vm *
 script_vm_of(lua_State *lua)
@@ -126,11 +128,11 @@ script_vm_of(lua_State *lua)
 }
 
 static int
-prepare(lua_State *lua)
+open_libraries(lua_State *lua)
 {
     script_dialect_open(lua);
-    /* Texts that the library makes when memory is short, and the head of luaL_unref's list: they are there from now on, so that
-     * these take none. */
+    /* Creates the texts that the library needs when memory is short, and the head of luaL_unref's
+     * list, so that they need no memory later. */
     lua_pushliteral(lua, "error in error handling");
     luaL_ref(lua, LUA_REGISTRYINDEX);
     lua_pushinteger(lua, 0);
@@ -148,9 +150,9 @@ script_vm_create(struct script_engine *owner, size_t bytes_max)
     vm->owner = owner;
     vm->bytes_max = bytes_max;
     vm->collect_at = bytes_max / 2;
-    vm->lua = vm->running = lua_newstate(allocate, vm);
-    if (vm->lua && lua_both_protect(vm->lua, prepare, NULL) == 0) {
-        lua_sethook(vm->lua, hook, LUA_MASKCOUNT, SCRIPT_LOOK_EVERY);
+    vm->lua = vm->running = lua_newstate(allocate_for_lua, vm);
+    if (vm->lua && lua_both_protect(vm->lua, open_libraries, NULL) == 0) {
+        lua_sethook(vm->lua, instruction_hook, LUA_MASKCOUNT, SCRIPT_LOOK_EVERY);
         return vm;
     }
     script_vm_destroy(vm);
@@ -177,9 +179,9 @@ script_vm_destroy(struct script_vm *vm)
     free(vm);
 }
 
-/* ---- kept values ------------------------------------------------------------------------------------------ */
+/* ---- kept values ----------------------------------------------------------------------------- */
 
-/* What is a key is never changed through it. */
+/* Nothing writes through the key. */
 static void
 push_key(lua_State *lua, const void *key)
 {
@@ -202,10 +204,10 @@ script_vm_push_kept(lua_State *lua, const void *key)
     return lua_type(lua, -1);
 }
 
-/* ---- globals ------------------------------------------------------------------------------------------------ */
+/* ---- globals --------------------------------------------------------------------------------- */
 
 static int
-unknown(lua_State *lua)
+refuse_unknown_global(lua_State *lua)
 {
     if (!lua_isstring(lua, 2))
         return luaL_error(
@@ -218,7 +220,7 @@ void
 script_vm_refuse_unknown(lua_State *lua)
 {
     lua_createtable(lua, 0, 1);
-    lua_pushcfunction(lua, unknown);
+    lua_pushcfunction(lua, refuse_unknown_global);
     lua_setfield(lua, -2, "__index");
     lua_setmetatable(lua, -2);
 }

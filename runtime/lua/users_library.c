@@ -1,4 +1,4 @@
-/* users_library.c - see users_library.h. */
+/* users_library.c - writes and applies the library of replicated users (see users_library.h). */
 #include "runtime/lua/users_library.h"
 
 #include <string.h>
@@ -131,7 +131,7 @@ library_adopt(struct cmd *c)
         a->version != 0;
 }
 
-/* A change of the role after this look undoes the transaction. */
+/* A change of the role after this check undoes the transaction. */
 static bool
 library_may_write(const struct cmd *c)
 {
@@ -158,7 +158,8 @@ library_publish(struct cmd *c)
     return ok;
 }
 
-/* FUNCTION DELETE alone would fail on a Redis or an earlier version that has flushed the library. */
+/* FUNCTION DELETE alone would fail on a Redis or an earlier version that has flushed the
+ * library. */
 static bool
 library_remove(struct cmd *c)
 {
@@ -170,7 +171,8 @@ library_remove(struct cmd *c)
     return true;
 }
 
-/* This counts as a change, so CONFIG REWRITE writes the users even if the start has brought them. */
+/* This counts as a change, so CONFIG REWRITE writes the users even if the start has brought
+ * them. */
 static bool
 library_forget_version(struct cmd *c)
 {

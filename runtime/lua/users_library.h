@@ -17,7 +17,7 @@
 
 /* Puts the list that a load has brought in force, if enum acl_loaded says so. */
 bool users_library_take_loaded(struct cmd *c);
-/* Stores and logs the list, which the users in force are. */
+/* Stores and logs the list of the users in force. */
 bool users_library_write(struct cmd *c, struct user_text list, uint64_t version);
 
 /* ---- outside a transaction ---- */
@@ -27,8 +27,8 @@ void users_library_note_full_sync(struct engine *e);
 /* A primary continues the replicator's stream. So a list that the start has passed over is that
  * primary's. */
 void users_library_note_partial_sync(struct engine *e);
-/* The housekeeper, each turn: finishes loads, and has a primary write or remove the library. It
- * tries again in a later turn what fails. */
+/* The housekeeper calls it each turn. It finishes loads, and on a primary writes or removes the
+ * library. It retries a failed step in a later turn. */
 void users_library_turn(struct engine *e, uint32_t patience_us);
 
 #endif
