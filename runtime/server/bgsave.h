@@ -1,4 +1,4 @@
-/* bgsave.h - the bits of ORDER_BGSAVE, and the answers to ORDER_SAVE (order.h).
+/* bgsave.h - the flags of ORDER_BGSAVE, and the answers to ORDER_SAVE (order.h).
  *
  * A client's BGSAVE is answered after its snapshot point, so the file has nothing that the client
  * sends later. Such a save cannot begin again with a later point.

@@ -1,7 +1,7 @@
 /* control_lasts.c - see control_lasts.h.
  *
- * The places in released[] are those of struct control_sh in the commits that are named there, as offsetof tells
- * them. Later versions tell them themselves.
+ * released[] has the offsets of struct control_sh in the commits that it names. Later versions list
+ * their offsets in the page.
  */
 #include "runtime/server/control_lasts.h"
 
@@ -99,7 +99,7 @@ static const struct unlisted {
 };
 
 static const struct released *
-released_with(uint32_t core_version)
+find_release(uint32_t core_version)
 {
     for (size_t i = 0; i < sizeof released / sizeof released[0]; i++)
         if (released[i].core_version == core_version)
@@ -110,7 +110,7 @@ released_with(uint32_t core_version)
 size_t
 control_lasts_released_bytes(uint32_t core_version, unsigned workers)
 {
-    const struct released *r = released_with(core_version);
+    const struct released *r = find_release(core_version);
     return r ? r->bytes + workers * r->worker_bytes : 0;
 }
 
@@ -141,7 +141,7 @@ control_lasts_list(struct control_sh *c)
 }
 
 static const struct control_last_sh *
-find(const struct control_last_sh *last, uint32_t count, uint32_t number)
+find_listed(const struct control_last_sh *last, uint32_t count, uint32_t number)
 {
     for (uint32_t i = 0; i < count && i < CONTROL_LASTS_MAX; i++)
         if (last[i].number == number)
@@ -149,17 +149,17 @@ find(const struct control_last_sh *last, uint32_t count, uint32_t number)
     return NULL;
 }
 
-/* Where the old page has the word; NULL: its version did not know it. */
+/* Returns where the old page has the value, or NULL if its version did not have it. */
 static const struct control_last_sh *
 find_old(const struct control_last_sh *list, uint32_t count, uint32_t number)
 {
-    const struct control_last_sh *listed = find(list, count, number);
-    const struct control_last_sh *ids = find(list, count, LAST_REPLICA_IDS);
+    const struct control_last_sh *listed = find_listed(list, count, number);
+    const struct control_last_sh *ids = find_listed(list, count, LAST_REPLICA_IDS);
     if (listed || !ids)
         return listed;
     for (size_t i = 0; i < sizeof unlisted / sizeof unlisted[0]; i++)
         if (unlisted[i].replica_ids_at == ids->at)
-            return find(unlisted[i].last, 2, number);
+            return find_listed(unlisted[i].last, 2, number);
     return NULL;
 }
 
@@ -178,7 +178,7 @@ sum_of(const char *page, const struct control_last_sh *last)
 void
 control_lasts_take(const void *old, void *new, uint32_t core_version)
 {
-    const struct released *r = released_with(core_version);
+    const struct released *r = find_release(core_version);
     const struct control_lasts_sh *told = old, *now = new;
     const struct control_last_sh *list = r ? r->last : told->last;
     uint32_t count = r ? LASTING : told->count;
@@ -186,7 +186,7 @@ control_lasts_take(const void *old, void *new, uint32_t core_version)
     for (uint32_t i = 0; i < now->count; i++) {
         const struct control_last_sh *to = &now->last[i], *from = find_old(list, count, to->number);
         if (!from) {
-            continue; /* that version did not know it: it begins at 0 */
+            continue; /* the old version did not have it, so it starts at 0 */
         } else if (from->words > 1) {
             uint64_t sum = sum_of(old, from);
             memcpy((char *)new + to->at, &sum, sizeof sum);

@@ -1,11 +1,12 @@
-/* control_lasts.h - the words of the control page that outlive the program that wrote them: where the
- * append-only file stands, what was saved, how much has changed, and what commands have set.
+/* control_lasts.h - carries values of the control page over to the next program at an upgrade: the
+ * state of the append-only file and of saves, the count of changes, and what commands have set.
  *
- * All else of the page begins anew when another program serves the region (shm_page.h). So members of
- * struct control_sh may come, go and move: each page begins with a list of where its lasting words are,
- * by numbers that never change. A new lasting word is a row in control_lasts.c, or in its part (part.h).
+ * The rest of the page is reset when another program takes over the region (shm_page.h). So the
+ * members of struct control_sh may change between versions: each page begins with a list of the
+ * offsets of its carried values, under numbers that never change. To carry another value, add a row
+ * to control_lasts.c or to its part (part.h).
  *
- * Process: master, at a start. Locks: it is alone.
+ * Process: master, at a start. Locks: none; no other process runs.
  */
 #ifndef KVSTASH_SERVER_CONTROL_LASTS_H
 #define KVSTASH_SERVER_CONTROL_LASTS_H
@@ -16,7 +17,7 @@
 
 #define CONTROL_LASTS_MAX 64u
 
-/* Numbers in regions: they never change, and are never used again. */
+/* Regions store these numbers, so never change or reuse one. */
 enum control_last {
     LAST_CHANGES = 1,
     LAST_APPENDONLY,
@@ -66,34 +67,36 @@ enum control_last {
     LAST_SAVE_ERRNO,
 };
 
-/* So many words of so many bytes each, `step` bytes apart. Of several the sum lasts, in the first. */
+/* One carried value: `words` words of `bytes` bytes each, `step` bytes apart. If there are several,
+ * the new page gets their sum in the first. */
 struct control_last_sh {
     uint32_t number; /* enum in control_lasts.c */
     uint32_t words, bytes, step;
-    uint64_t at; /* from the page's begin */
+    uint64_t at; /* offset in the page */
 };
 
 /* The page's first member. */
 struct control_lasts_sh {
-    uint64_t program; /* which one made the page: its build_id() */
+    uint64_t program; /* build_id() of the program that made the page */
     uint32_t count;
-    uint32_t letters; /* the form of its mail: CONN_TABLE_VERSION; 0: it does not tell */
+    uint32_t letters; /* the format of its mail: CONN_TABLE_VERSION; 0: unknown */
     struct control_last_sh last[CONTROL_LASTS_MAX];
 };
 
 struct control_sh;
 struct shm_region;
 
-/* Writes the list, into a new page. */
+/* Writes the list into a new page. */
 void control_lasts_list(struct control_sh *c);
-/* A shm_page_fill_fn and shm_upgrade_fn: the list, and what the old page had. */
+/* A shm_page_fill_fn and shm_upgrade_fn: writes the list, and copies the carried values from the
+ * old page. */
 void control_lasts_take(const void *old, void *new, uint32_t core_version);
 /* Was the region's page made by another program than this one? */
 bool control_lasts_is_foreign(const struct shm_region *r);
-/* Does this program understand what lies in the region's mailboxes (server/mail.h)? */
+/* Can this program read the messages in the region's mailboxes (server/mail.h)? */
 bool control_lasts_know_letters(const struct shm_region *r);
-/* Bytes of the page that the released version with this core version makes for so many workers; 0: that page
- * tells where its lasting words are, whatever its size. */
+/* Returns the size of the page that the release with this core version makes for this number of
+ * workers; 0 if its page has a list, so that the size does not matter. */
 size_t control_lasts_released_bytes(uint32_t core_version, unsigned workers);
 
 #endif

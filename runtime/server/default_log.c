@@ -62,7 +62,8 @@ default_log_runs(const struct shm_region *r)
         shm_ring_used_for(r, SHM_RING_FILE);
 }
 
-/* The state comes before the bit, so WAITAOF and a repair never trust a file that lacks a change. */
+/* It stores the state before it clears the bit, so WAITAOF and a repair never trust a file that
+ * lacks a change. */
 bool
 default_log_pause(struct shm_region *r, enum default_log_pause why)
 {

@@ -11,14 +11,14 @@
 #define CRON_S (DOZE_CRON_MS / 1000.)
 #define DOZE_S (DOZE_MS / 1000.)
 #define MS INT64_C(1000000)
-#define OVERDUE_NS ((DOZE_MS + DOZE_TICK_MS / 2) * MS) /* before the look of the master */
+#define OVERDUE_NS ((DOZE_MS + DOZE_TICK_MS / 2) * MS) /* passes before the master checks */
 
 enum doze_state { DOZE_ACTIVE, DOZE_QUIET, DOZE_ON };
 
 struct doze_sh {
     /* C: enum doze_state. Any process sets DOZE_ACTIVE; the master sets the other two. */
     _Atomic uint32_t state;
-    /* S of the master: when the last doze ended; monotonic. INT64_MAX: it has not ended. */
+    /* S (master): when the last doze ended; monotonic. INT64_MAX: it has not ended. */
     _Atomic int64_t ended_ns;
     /* Random, set at the start. If all idle servers of a host woke at once, they would stall it. */
     int64_t phase_ns;

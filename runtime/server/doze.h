@@ -1,7 +1,8 @@
-/* doze.h - the processes of an idle server wake less often.
+/* doze.h - slows down the timers of an idle server (a "doze"), so that its processes wake less
+ * often.
  *
  * The master lets the server doze after two seconds without activity (master/supervise/tick.h).
- * Then workers, housekeeper and replicator wake together, every DOZE_MS. The master looks one tick
+ * Then workers, housekeeper and replicator wake together, every DOZE_MS. The master checks one tick
  * after them, so it finds a stall as soon as when the server is awake; only in a doze's first
  * period it may take one period more. Workers and the housekeeper do the rounds of regular work
  * that they have missed in one batch, so background work keeps its pace.
@@ -37,10 +38,10 @@ struct control_sh;
 bool doze_is_on(const struct control_sh *c);
 /* Reports activity. It makes a system call only if the server dozes. */
 void doze_interrupt(const struct heritage *h);
-/* Has a process reported activity since the master's last look? */
+/* Has a process reported activity since the master last checked? */
 bool doze_is_interrupted(const struct control_sh *c);
 
-/* Nanoseconds from a time of the monotonic clock until dozing processes wake next. */
+/* Returns the nanoseconds from from_ns (monotonic) until dozing processes wake next. */
 int64_t doze_sleep_ns(const struct control_sh *c, int64_t from_ns);
 
 /* Starts the timer of a loop's regular work. */

@@ -11,7 +11,7 @@
 #include "runtime/server/control.h"
 #include "runtime/server/order.h"
 
-#define PLACE_BITS 36 /* of the file, for each slot; what is not written takes no memory */
+#define PLACE_BITS 36 /* each slot's share of the file; unwritten parts take no memory */
 #define TEXT_MAX (1ull << 32)
 
 static int texts = -1; /* inherited by all processes */
@@ -26,7 +26,7 @@ errand_open(void)
 /* ---- texts ----------------------------------------------------------------------------------- */
 
 static off_t
-place_of(unsigned slot)
+offset_of_slot(unsigned slot)
 {
     return (off_t)((uint64_t)slot << PLACE_BITS);
 }
@@ -65,34 +65,34 @@ errand_put_text(unsigned slot, const char *text, size_t n)
         errno = EFBIG;
         return false;
     }
-    return write_at(place_of(slot) + (off_t)sizeof len, text, n) &&
-        write_at(place_of(slot), &len, sizeof len);
+    return write_at(offset_of_slot(slot) + (off_t)sizeof len, text, n) &&
+        write_at(offset_of_slot(slot), &len, sizeof len);
 }
 
-/* What was read gives its memory back. */
+/* Reading a text frees its memory. */
 bool
 errand_take_text(unsigned slot, struct buf *text)
 {
     uint64_t len;
-    if (!read_at(place_of(slot), &len, sizeof len))
+    if (!read_at(offset_of_slot(slot), &len, sizeof len))
         return false;
     if (len > TEXT_MAX || !buf_reserve(text, len + 1)) {
         errno = len > TEXT_MAX ? EFBIG : ENOMEM;
         return false;
     }
-    bool ok = read_at(place_of(slot) + (off_t)sizeof len, text->data + text->len, len);
+    bool ok = read_at(offset_of_slot(slot) + (off_t)sizeof len, text->data + text->len, len);
     if (ok)
         text->len += len;
-    fallocate(texts, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, place_of(slot),
+    fallocate(texts, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, offset_of_slot(slot),
         (off_t)(len + sizeof len));
     return ok;
 }
 
 /* ---- asking ---------------------------------------------------------------------------------- */
 
-/* False: it cannot be asked now; *error says whether it ever can. */
+/* False: the request was not sent. *error is 0 if a later try may succeed. */
 static bool
-ask(struct cmd *c, enum errand_kind kind, const struct buf *text, int *error)
+send_request(struct cmd *c, enum errand_kind kind, const struct buf *text, int *error)
 {
     struct engine *e = c->engine;
     *error = 0;
@@ -106,14 +106,14 @@ ask(struct cmd *c, enum errand_kind kind, const struct buf *text, int *error)
     return true;
 }
 
-/* Once a later errand was asked for, the own one is done, but its text and its error are gone: then
- * it is asked for once more. */
+/* If another client has sent a request since, this one's text and error are overwritten. Then it
+ * sends this one again. */
 bool
 errand_run(struct cmd *c, enum errand_kind kind, struct buf *text, int *error)
 {
     const struct engine *e = c->engine;
     unsigned answer;
-    if (!c->session->awaits && !ask(c, kind, text, error)) {
+    if (!c->session->awaits && !send_request(c, kind, text, error)) {
         c->again = *error == 0;
         return *error != 0;
     }

@@ -1,6 +1,7 @@
-/* exec_state.h - what exec.c and keyspace.c keep between the commands of one process.
+/* exec_state.h - the private state that exec.c and keyspace.c keep between the commands of one
+ * process.
  *
- * Part of struct engine, zero at the start. Private memory, one thread.
+ * It is a part of struct engine and starts as zeros. One thread uses it.
  */
 #ifndef KVSTASH_SERVER_EXEC_STATE_H
 #define KVSTASH_SERVER_EXEC_STATE_H
@@ -36,19 +37,18 @@ struct unserved;
 struct exec_ahead {
     const struct resp_arg *argv;
     const struct command_row *row; /* NULL: not looked up */
-    bool alike;     /* the request behind it is of the same row, and the row is cheap */
+    bool alike;                    /* the next request has the same row, and the row is cheap */
     uint8_t member; /* the argument that names a member of the key's value; 0: none is looked for */
     /* of the first key, if the row has one in a fixed place; else position is 0 */
     struct shm_ahead key;
 };
 _Static_assert(sizeof(struct exec_ahead) == 64, "one cache line: a batch has many");
 
-/* Two words that change with the next commit of a command, and only with it. */
+/* Two words of the region that change atomically with a command's next commit. */
 struct commit_note {
     uint64_t *words;
     uint64_t value[2];
-    /* looks at the replies before the commit; false: it is undone, and the command does not come
-     * again */
+    /* checks the replies before the commit; false: the command is undone, and does not run again */
     bool (*may)(void *arg);
     void *arg;
     bool stored; /* there was a commit; the second word was then the client's database */
@@ -68,51 +68,51 @@ struct exec_ttl {
 struct exec_state {
     struct exec_ahead ahead[EXEC_BATCH_MAX];
     unsigned ahead_next, ahead_count;
-    bool ahead_members;   /* some of them look for members, */
-    uint8_t members_rest; /* which so many batches do without: the last one met no large value */
-    /* the batch's last request for data that nothing spoke against (may_run), NULL: none; the next
-     * one like it is not asked again */
+    bool ahead_members;   /* some of them look for members */
+    uint8_t members_rest; /* batches that skip members, because the last one met no large value */
+    /* the batch's last request for data that passed all checks (exec_may_run), or NULL; the next
+     * one like it is not checked */
     const struct command_row *passed;
     const struct session *passed_session;
     int passed_argc;
-    /* how long a command waits for a lock before it is run again later; see enter_patiently */
+    /* how long a command waits for a lock before it is parked; see exec_tx_enter */
     uint32_t patience_us;
-    int64_t script_time_us; /* what TIME has told the script under way; 0: it has not asked */
-    /* a script of this process runs for long, and others are answered beside it (exec_beside.h) */
+    int64_t script_time_us; /* what TIME has answered the running script; 0: it has not asked */
+    /* a slow script runs in this process, which answers other clients meanwhile (exec_beside.h) */
     bool busy;
-    bool in_script;   /* the command under way is called by a script or a function */
-    bool slow_script; /* that was told in the log */
-    /* the command under way needs more_shards besides its keys' (exec_tx_need_shard) */
+    bool in_script;   /* the running command is called by a script or a function */
+    bool slow_script; /* the log has reported the slow script */
+    /* the running command needs more_shards besides its keys' (exec_tx_need_shard) */
     bool needs_more;
-    bool log_always;     /* persist.c's: replies wait for the disk (appendfsync always) */
-    bool notes_tickets;  /* replies wait for the disk, or WAIT may be asked for followers */
-    bool quorum;         /* replies wait for followers (replica/quorum.h), */
-    unsigned redirected; /* clients that a server which follows sends to its leader (CLIENT CAPA) */
-    unsigned own_quorums; /* or those of so many sessions do, which have chosen that */
-    /* worker/hold.c's: which role it was, in the order of changes, if this server led when the last turn
-     * ended; 0: it did not */
+    bool log_always;      /* persist.c's: replies wait for the disk (appendfsync always) */
+    bool notes_tickets;   /* replies wait for the disk, or a client may send WAIT */
+    bool quorum;          /* replies wait for replicas (replica/quorum.h) */
+    unsigned redirected;  /* clients that a replica redirects to its primary (CLIENT CAPA) */
+    unsigned own_quorums; /* sessions that have chosen a write quorum of their own */
+    /* worker/hold.c's: the number of the role change that made this server primary, if it was one
+     * when the last turn ended; else 0 */
     uint64_t led;
     bool writes_wait; /* for a late disk (everysec) or replica, or the last save before the end */
-    bool follows;     /* this server follows another one (shm_mode.h), */
-    bool map_follows; /* the cluster's map says so, which learns it a moment later, */
-    bool map_reads;   /* and the data are not from files that may be old */
-    bool stale;       /* and may not answer what it has while there is no link */
-    bool applies;     /* commands come from a leader: nothing expires by itself */
-    bool gated;       /* the gate is closed: loading_answer tells what commands get */
-    uint32_t events;  /* classes of keyspace events that are asked for (events.h); 0: none */
+    bool follows;     /* this server is a replica (shm_mode.h) */
+    bool map_follows; /* the cluster map says so; it learns that a moment later */
+    bool map_reads;   /* likewise, and the data are not from files that may be old */
+    bool stale;       /* a replica that has no link, and may not serve its data */
+    bool applies;     /* commands come from a primary, so nothing expires by itself */
+    bool gated;       /* the gate is closed: loading_answer decides what commands get */
+    uint32_t events;  /* the enabled classes of keyspace events (events.h); 0: none */
     uint32_t events_always; /* bits of `events` that no parameter decides: EVENTS_FOLLOWED */
-    const char *missed;     /* the last key that a look-up did not find, */
-    size_t missed_len;      /* while such events are asked for */
+    const char *missed;     /* the last key that a lookup did not find, */
+    size_t missed_len;      /* while keymiss events are enabled */
     unsigned missed_db;
     /* exec_slots.h's, in a cluster; else NULL */
     const uint64_t *own_slots;
-    /* cluster/handover.h's: clients wait for slots that go to another node; the client that copies slots
-     * to this one */
+    /* cluster/handover.h's: whether clients wait for slots that go to another node; the client that
+     * copies slots to this node */
     bool hands_over;
     uint64_t fills;
     const struct exec_cluster *cluster;
     const struct command_row *asked_row;
-    bool saves_fail;    /* writing commands are refused if parameters say so: snapshots fail */
+    bool saves_fail;    /* snapshots fail, so writes are refused if the parameters say so */
     uint32_t log_errno; /* writing commands are refused: the append-only file cannot be written */
     struct commit_note *note; /* the replicator's; NULL: none */
     uint64_t more_shards[EXEC_SHARD_WORDS];
@@ -125,33 +125,34 @@ struct exec_state {
     uint64_t expired_fields; /* expired_subkeys likewise */
     uint64_t evicted;        /* evicted_keys likewise */
     uint64_t freed_lazily;   /* lazyfreed_objects likewise */
-    uint64_t config_seen;    /* generation of the parameters that evict_look has taken over */
-    /* the command under way found the region full, and keys have made room: it runs again at once
+    uint64_t config_seen;    /* the generation of the parameters that evict_look has read */
+    /* the running command found the region full, and eviction has made room: it runs again at once
      * */
     bool has_room;
-    /* the command under way found the memory in use above maxmemory, and nothing to evict */
+    /* the running command found the memory in use above maxmemory, and nothing to evict */
     bool no_room;
     bool
         database_waits; /* from the check `database` to `memory`: the request waits for room there */
     struct lrfu *lrfu;  /* private to memory/lrfu.c */
-    uint64_t command_ns; /* time of commands, likewise */
-    uint64_t changes;    /* rdb_changes_since_last_save likewise */
+    uint64_t command_ns; /* time of commands, not yet added to the statistics */
+    uint64_t changes;    /* changes for rdb_changes_since_last_save, likewise */
     uint64_t blocks;     /* transactions of several commands that were begun (exec_block.h) */
-    uint64_t observers;  /* ids given to what observes keys (shm_observe.h) */
+    uint64_t observers;  /* ids given to observers of keys (shm_observe.h) */
     struct observing *unobserved; /* observing.c's: keys whose observers are yet to be removed */
-    struct unserved *unserved;    /* unserved.c's: what is to be put back, the last taken first */
+    struct unserved *unserved; /* unserved.c's: popped elements to put back, the last one first */
     /* waiting.c's */
     struct session **waiters; /* by cell; NULL: none ever waited */
-    unsigned next_cell;       /* where the next free one is looked for */
+    unsigned next_cell;       /* where the search for a free cell starts */
     /* long_read.c's */
-    const _Atomic uint64_t *long_readers; /* a bit for each slot whose process reads so */
-    struct shm_apart *stores; /* stored.c's: what the command under way builds; NULL: nothing */
-    bool reads_long;          /* this process's long commands let others have their locks, */
-    bool long_reads;          /* as the one under way does, */
-    unsigned long_steps;      /* which looks at the clock after so many more small steps */
-    int64_t long_since_ns;    /* and has the locks since then, */
-    int64_t long_without_ns;  /* behind so long a time without them */
-    /* keys that somebody waits for, and that the command under way has changed */
+    const _Atomic uint64_t *long_readers; /* a bit for each slot whose process runs a long read */
+    /* stored.c's: the value that the running command builds; NULL: none */
+    struct shm_apart *stores;
+    bool reads_long;         /* this process's long commands release their locks between steps */
+    bool long_reads;         /* the running command does so */
+    unsigned long_steps;     /* small steps until it next reads the clock */
+    int64_t long_since_ns;   /* when it last took the locks */
+    int64_t long_without_ns; /* how long it had waited for them */
+    /* keys that the running command has changed, and on which clients are blocked */
     struct ready_key *ready;
     unsigned ready_count, ready_room;
     struct cmd_key *inner_keys; /* like keys, for commands that run inside another one */
@@ -167,9 +168,9 @@ struct exec_state {
     unsigned group_calls;
     const struct command_row *cheap_asked;
     bool cheap;
-    bool alone, always_alone; /* the command under way is a group of one; every command is */
+    bool alone, always_alone; /* the running command is a group of one; every command is */
     bool histogram, latency;  /* latency-tracking, latency-monitor-threshold */
-    uint8_t measures;         /* enum control_measure: who gets each command's cost now */
+    uint8_t measures;         /* enum control_measure: the features that get each command's cost */
     uint64_t slow_ns;         /* slowlog-log-slower-than; UINT64_MAX: no slow log */
     uint64_t large_request, large_reply; /* commandlog-request-larger-than and -reply-: bytes */
     uint64_t waits;                      /* tx.waits at the last stamp */
@@ -177,15 +178,15 @@ struct exec_state {
     uint64_t rollbacks;                  /* of scripts and transactions, for an error */
     uint64_t errors;                     /* error replies not yet added to the statistics */
     struct request_state request;        /* request.h's */
-    struct database_limits limits;       /* database-limit, as db_usage_limits has read it, */
-    uint64_t limits_seen;                /* at this generation of the parameters + 1 */
+    struct database_limits limits;       /* database-limit, as db_usage_limits has read it */
+    uint64_t limits_seen;                /* the generation of the parameters at that time, plus 1 */
     uint64_t clocks_seen;                /* limits_seen when clocks_of was filled */
     /* by database, and for function libraries: its index in `clock`; owned */
     uint8_t *clocks_of;
     struct exec_ttl ttl;
     struct change_events *change_events; /* exec/change_events.h; owned */
     uint64_t dropped_entries; /* change_stream_dropped_entries not yet added to the statistics */
-    /* enum wait_event: why the request under way must run again. The worker takes and clears it. */
+    /* enum wait_event: why the running request must run again. The worker takes and clears it. */
     unsigned wait;
 };
 

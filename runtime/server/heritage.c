@@ -1,4 +1,4 @@
-/* heritage.c - whose slot is which (see heritage.h). */
+/* heritage.c - assigns slots to the kinds of processes (see heritage.h). */
 #include "runtime/server/heritage.h"
 
 #include "shm/shm_proc.h"

@@ -5,7 +5,8 @@
 
 #include "shm/alloc/shm_headroom.h"
 
-/* Of what clients could fill. The rest is about as much as the headroom, and less than 7 %. */
+/* The limit's share of what clients could fill. The rest is about as much as the headroom, and less
+ * than 7 %. */
 #define FILL_PER_MILLE 931u
 
 /* usage_stored counts the region's first bytes too, which lie before the extents. */
@@ -32,8 +33,8 @@ limit_for(const struct config_sh *c, const struct shm_region *r, uint64_t extent
     return maxmemory != 0 && maxmemory < most ? maxmemory : most;
 }
 
-/* Not the extents that the region has now: clients get nothing of what a load has borrowed. Tools
- * have no master, and so 0 extents. */
+/* It ignores the extents that a load has borrowed, because clients do not get them. Tools have no
+ * master, and so 0 extents. */
 uint64_t
 limit_bytes(const struct engine *e)
 {

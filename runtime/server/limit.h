@@ -1,4 +1,4 @@
-/* limit.h - the one limit at which the server evicts keys or refuses writes.
+/* limit.h - computes the memory limit at which the server evicts keys or refuses writes.
  *
  * It is maxmemory, or less if the region cannot hold that much. A region that clients fill to its
  * headroom (shm/alloc/shm_headroom.h) has no room for EXPIRE or for a snapshot's old versions. It also
@@ -14,7 +14,7 @@
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
 
-/* The limit in bytes, never 0, for these parameters and a region that should have so many extents.
+/* The limit in bytes, never 0, for these parameters and a region that is to have `extents` extents.
  * With `auto-maxmemory no` the region's own limit is its whole size, which the data never reach. */
 uint64_t limit_for(const struct config_sh *c, const struct shm_region *r, uint64_t extents);
 /* The same without regard to maxmemory. */
@@ -23,11 +23,11 @@ uint64_t limit_of_region(const struct config_sh *c, const struct shm_region *r, 
 uint64_t limit_bytes(const struct engine *e);
 /* Does the region's size set that limit, and not maxmemory? */
 bool limit_is_from_region(const struct engine *e);
-/* How many of these bytes of clients' buffers count for the limit: those for which maxmemory has no
- * room above it. */
+/* Returns how many of these bytes of clients' buffers count against the limit: those that do not
+ * fit between the limit and maxmemory. */
 uint64_t limit_counted_buffers(const struct engine *e, uint64_t bytes);
-/* False: the limit is not reached, because the region has not even taken so much memory. Reads no
- * shard's counts. */
+/* False: the limit cannot be reached, because the region has committed less memory than that. It
+ * reads no shard's counts. */
 bool limit_may_be_reached(const struct engine *e);
 
 #endif

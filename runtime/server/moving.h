@@ -1,8 +1,8 @@
-/* moving.h - do the data have a record of `kvstash-cli move` (move_record.h)? Then only that tool
- * writes, and the server neither expires nor evicts keys, as on a replica.
+/* moving.h - tells whether the data have a record of `kvstash-cli move` (move_record.h). Then only
+ * that tool writes, and the server neither expires nor evicts keys, as on a replica.
  *
  * The record goes wherever the data go: to replicas, to files, and to the next primary.
- * command/cmd_move.h has the commands. The state lies beside that of a restore (restoring.h).
+ * command/cmd_move.h has the commands. The state lies in the struct of a restore (restoring.h).
  *
  * Process: any. Locks: none. Crash: the record is the transaction's; a start forgets the tool.
  */

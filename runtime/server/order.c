@@ -7,19 +7,19 @@
 #include "runtime/server/control.h"
 #include "shm/shm_proc.h"
 
-enum meeting { NEXT, ALONE, SAME };
+enum overlap_rule { NEXT, ALONE, SAME };
 
 static const struct {
     enum shm_proc_kind answers;
-    enum meeting meeting;
+    enum overlap_rule meeting;
 } orders[ORDERS] = {
 #define ORDER(name, who, how) [ORDER_##name] = {.answers = SHM_PROC_##who, .meeting = how},
 #include "runtime/server/tbl_orders.h"
 };
 
-/* Of those who waited for an answer nobody is left. */
+/* At a start, no process waits for an answer any more. */
 static void
-forget(struct control_sh *c)
+clear_orders(struct control_sh *c)
 {
     memset(part_shared(c, PART_orders), 0, ORDERS * sizeof(struct order_sh));
     for (unsigned slot = 0; slot < c->workers; slot++)
@@ -29,12 +29,12 @@ forget(struct control_sh *c)
 const struct part part_orders = {.name = "orders",
     .shared = ORDERS * sizeof(struct order_sh),
     .each = sizeof(struct order_sh),
-    .start = forget};
+    .start = clear_orders};
 
 /* ---- asking ---------------------------------------------------------------------------------- */
 
 static uint64_t
-give(struct order_sh *o, enum meeting meeting, unsigned what)
+post_order(struct order_sh *o, enum overlap_rule meeting, unsigned what)
 {
     uint64_t asked = atomic_load(&o->asked), next;
     do {
@@ -49,11 +49,11 @@ give(struct order_sh *o, enum meeting meeting, unsigned what)
 uint64_t
 order_give(const struct control_sh *c, enum order_id id, unsigned what)
 {
-    return give(order_of(c, id), orders[id].meeting, what);
+    return post_order(order_of(c, id), orders[id].meeting, what);
 }
 
 static struct order_sh *
-words_of(const struct engine *e, enum order_id id)
+order_for_engine(const struct engine *e, enum order_id id)
 {
     return id == ORDER_ERRAND ? order_of_worker(e->control, e->slot) : order_of(e->control, id);
 }
@@ -73,7 +73,7 @@ order_wake(struct engine *e, enum order_id id)
 uint64_t
 order_ask(struct engine *e, enum order_id id, unsigned what)
 {
-    uint64_t number = give(words_of(e, id), orders[id].meeting, what);
+    uint64_t number = post_order(order_for_engine(e, id), orders[id].meeting, what);
     if (number == 0)
         return 0;
     order_wake(e, id);
@@ -105,7 +105,7 @@ order_wait(struct cmd *c, unsigned *answer)
     struct session *s = c->session;
     uint64_t number = s->awaits & (UINT64_MAX >> ORDER_ID_BITS);
     c->again = s->awaits == 0 ||
-        !order_is_done(words_of(c->engine, order_awaited(s)), number, answer);
+        !order_is_done(order_for_engine(c->engine, order_awaited(s)), number, answer);
     if (!c->again)
         s->awaits = 0;
     return !c->again;

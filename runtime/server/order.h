@@ -1,10 +1,9 @@
-/* order.h - one process has another do something, and learns what came of it.
+/* order.h - orders: one process asks another to do something, and gets the result.
  *
  * An order is a pair of words in the control page. The process that gives it raises the number in
  * the first word and wakes the one that carries it out, which then stores the number in the second
- * word. If either dies or comes late, nothing is missed: its successor finds the numbers. The
- * orders are the rows of tbl_orders.h. (The master tells its children to end in another way:
- * process.h.)
+ * word. If either process dies or is late, no order is lost: its successor finds the numbers. The
+ * orders are the rows of tbl_orders.h. (The master stops its children in another way: process.h.)
  *
  * A command that waits for the answer is run again until it is there, while its worker serves
  * others:
@@ -14,8 +13,8 @@
  *     if (!order_wait(c, &answer))
  *         return;
  *
- * Process: any. Locks: none. Crash: an order of a dead process is carried out; nobody looks at the
- * answer.
+ * Process: any. Locks: none. Crash: a dead process's order is still carried out, and nobody reads
+ * the answer.
  */
 #ifndef KVSTASH_SERVER_ORDER_H
 #define KVSTASH_SERVER_ORDER_H
@@ -39,9 +38,9 @@ enum order_id {
 
 /* In the control page; zero at a server's start. */
 struct order_sh {
-    /* C: number of the last one, and what exactly it asks for */
+    /* C: the number of the last order, and its argument */
     _Atomic uint64_t asked;
-    /* S of the process that carries it out: number of the last one done, and what came of it */
+    /* S (the process that carries it out): the number of the last finished order, and its result */
     _Atomic uint64_t answered;
 };
 
@@ -54,7 +53,7 @@ order_of(const struct control_sh *c, enum order_id id)
 {
     return (struct order_sh *)part_shared(c, PART_orders) + id;
 }
-/* A worker's ERRAND. */
+/* A worker's own ORDER_ERRAND. */
 static inline struct order_sh *
 order_of_worker(const struct control_sh *c, unsigned slot)
 {
@@ -63,27 +62,29 @@ order_of_worker(const struct control_sh *c, unsigned slot)
 
 /* ---- asking ---------------------------------------------------------------------------------- */
 
-/* Gives the order and wakes the process that carries it out. The result is for session->awaits, if
- * the command is to wait; 0: refused, because another one has no answer yet. */
+/* Gives the order and wakes the process that carries it out. Returns the value for session->awaits,
+ * or 0 if the order is refused because another one has no answer yet. */
 uint64_t order_ask(struct engine *e, enum order_id id, unsigned what);
-/* The same in two steps; the first returns the number. Not for ERRAND. */
+/* The same in two steps; the first returns the number. Not for ORDER_ERRAND. */
 uint64_t order_give(const struct control_sh *c, enum order_id id, unsigned what);
 void order_wake(struct engine *e, enum order_id id);
-/* The same with a number of the caller's, which never falls. */
+/* The same with a number that the caller chooses, and which must never fall. */
 static inline void
 order_give_number(struct order_sh *o, uint64_t number)
 {
     atomic_store(&o->asked, number << ORDER_BITS);
 }
-/* Changes what the order with this number asks for, as long as it is the last. */
+/* Clears and sets bits in the argument of the order with this number, if it is still the last
+ * one. */
 void order_amend(struct order_sh *o, uint64_t number, unsigned without, unsigned with);
 
 /* ---- waiting --------------------------------------------------------------------------------- */
 
-/* Waits for what session->awaits says, which is 0 afterwards. False: the command comes again. */
+/* Waits for the order in session->awaits, and then clears that field. False: the command runs
+ * again. */
 bool order_wait(struct cmd *c, unsigned *answer);
-/* Which order is it? ORDER_NONE: none, or what is waited for is the command's own affair: an epoch,
- * a change of users. */
+/* Returns the order that the session waits for. ORDER_NONE: it waits for none, or for something
+ * else, such as an epoch or a change of users. */
 static inline enum order_id
 order_awaited(const struct session *s)
 {
@@ -94,12 +95,12 @@ order_awaits(enum order_id id, uint64_t number)
 {
     return (uint64_t)id << (64 - ORDER_ID_BITS) | number;
 }
-/* Has the order with this number its answer? */
+/* Has the order with this number been answered? */
 bool order_is_done(const struct order_sh *o, uint64_t number, unsigned *answer);
 
 /* ---- carrying out ---------------------------------------------------------------------------- */
 
-/* Is there one without an answer? */
+/* Is an order unanswered? */
 static inline bool
 order_is_open(const struct order_sh *o)
 {
@@ -117,7 +118,7 @@ order_last(const struct order_sh *o)
     return (struct order_last){
         .number = asked >> ORDER_BITS, .what = asked & ((1u << ORDER_BITS) - 1)};
 }
-/* All up to this number are done. */
+/* Answers all orders up to this number. */
 static inline void
 order_answer(struct order_sh *o, uint64_t number, unsigned answer)
 {

@@ -1,4 +1,4 @@
-/* part.c - going through the parts (see part.h).
+/* part.c - lays out the parts' memory and calls their callbacks (see part.h).
  *
  * The rows are found by their names alone: the files that hold them lie in higher folders, which
  * this one does not include.
@@ -29,10 +29,11 @@ static const struct part *const parts[PARTS] = {
 
 struct part_places part_places;
 
-static size_t in_session[PARTS], session_bytes;   /* where a part's bytes lie in session->parts */
-static const struct part *with_memory[PARTS + 1]; /* they are asked whenever a client is served */
-static const struct part *with_keys[PARTS + 1];   /* they have a function under "keys" */
-static const struct part *with_events[PARTS + 1]; /* or under "events of keys" */
+static size_t in_session[PARTS], session_bytes; /* where a part's bytes lie in session->parts */
+/* parts with session_memory, which runs whenever a client is served */
+static const struct part *with_memory[PARTS + 1];
+static const struct part *with_keys[PARTS + 1];   /* parts with a function under "keys" */
+static const struct part *with_events[PARTS + 1]; /* parts with one under "events of keys" */
 
 /* Each request pays for these calls, so they do not read the parts themselves. */
 static void (*turn_functions[PARTS + 1])(struct engine *e);
@@ -43,9 +44,9 @@ padded(size_t n)
     return (n + PIECE - 1) / PIECE * PIECE;
 }
 
-/* Every program that looks into a control page needs the places, tools and tests too. */
+/* Every program that reads a control page needs the offsets, tools and tests too. */
 static __attribute__((constructor)) void
-lay_out(void)
+lay_out_parts(void)
 {
     size_t at = padded(sizeof(struct control_sh));
     unsigned n = 0, k = 0, v = 0, turns = 0;
@@ -70,7 +71,7 @@ lay_out(void)
 }
 
 static void
-leave_out(const struct shm_region *r, char *piece, const struct part_later *later)
+defer_backing(const struct shm_region *r, char *piece, const struct part_later *later)
 {
     if (later->bytes > 0)
         shm_back_later(r, piece + later->at, later->bytes);
@@ -80,9 +81,9 @@ void
 parts_later(const struct shm_region *r, unsigned workers)
 {
     for (unsigned i = 0; i < PARTS; i++) {
-        leave_out(r, part_shared(r->shared, i), &parts[i]->later);
+        defer_backing(r, part_shared(r->shared, i), &parts[i]->later);
         for (unsigned w = 0; w < workers; w++)
-            leave_out(r, part_of_worker(r->shared, i, w), &parts[i]->each_later);
+            defer_backing(r, part_of_worker(r->shared, i, w), &parts[i]->each_later);
     }
 }
 
@@ -112,7 +113,7 @@ parts_start(struct control_sh *c)
 }
 
 static void
-close_first(struct engine *e, unsigned n)
+close_first_parts(struct engine *e, unsigned n)
 {
     while (n-- > 0)
         if (parts[n]->close)
@@ -128,7 +129,7 @@ parts_open(struct engine *e)
     for (unsigned i = 0; i < PARTS; i++) {
         if (!parts[i]->open || parts[i]->open(e))
             continue;
-        close_first(e, i);
+        close_first_parts(e, i);
         return false;
     }
     return true;
@@ -155,7 +156,7 @@ parts_turn(struct engine *e)
 void
 parts_close(struct engine *e)
 {
-    close_first(e, PARTS);
+    close_first_parts(e, PARTS);
 }
 
 void

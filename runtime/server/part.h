@@ -1,11 +1,11 @@
-/* part.h - a part of the server: one row says what a subsystem keeps, and when it acts.
+/* part.h - the table of subsystems ("parts"): each one's row declares its memory and its callbacks.
  *
  * General code (the control page, the engine of each process, the loop of a worker, the end of a
  * connection) goes through the rows and knows no subsystem by name. So a new one is a line in
  * tbl_parts.h and files of its own. PostgreSQL's table of subsystems is the model.
  *
  * A part's shared memory lies in the control page: one piece for the server, and one for each
- * worker slot, zero at first. What of it outlives a change of the program is in control_lasts.h.
+ * worker slot, zero at first. control_lasts.h carries some of it over an upgrade.
  *
  * Process: as each function says. Locks: none is held when a function of a row is called, except
  * for rolled_back and those under "keys" and "events of keys".
@@ -32,14 +32,15 @@ struct key_ref;
 struct session;
 struct shm_entry_sh;
 
-#define PART_ALL (~0u) /* in the place of a shard and a database: see db_flushed */
+#define PART_ALL (~0u) /* instead of a shard and a database: see db_flushed */
 
-/* Bytes of a piece that get memory when shm_back is first asked for them; bytes 0: all have it. */
+/* The range of a piece that gets its memory only at the first shm_back. With 0 bytes the whole
+ * piece has memory from the start. */
 struct part_later {
     size_t at, bytes;
 };
 
-/* Bytes of the server's piece that outlive the program that wrote them (control_lasts.h). */
+/* A range of the server's piece that is carried over an upgrade (control_lasts.h). */
 struct part_last {
     uint32_t number; /* enum control_last: it never changes */
     size_t at, bytes;
@@ -52,23 +53,23 @@ struct part {
     size_t shared; /* bytes for the server */
     size_t each;   /* bytes for each worker slot */
     struct part_later later, each_later;
-    const struct part_last *lasts; /* number 0 stands behind the last one */
-    /* The master, before it forks: a server starts, in a new region or in one that was found. */
+    const struct part_last *lasts; /* ends with number 0 */
+    /* The master calls this before it forks, whether the region is new or was found. */
     void (*start)(struct control_sh *c);
     /* ---- a process ---- */
-    /* It has its engine. False: no private memory. */
+    /* The process has opened its engine. False: no private memory. */
     bool (*open)(struct engine *e);
     /* A worker has taken a slot whose last owner may have died. */
     void (*inherit)(struct engine *e);
     /* Each turn of the loop, before the process waits. */
     void (*turn)(struct engine *e);
-    /* A worker, ten times a second; in batches while the server dozes (doze.h). */
+    /* A worker calls this ten times a second; in batches while the server dozes (doze.h). */
     void (*regular)(struct engine *e);
     void (*close)(struct engine *e);
-    /* The transaction of a command was undone: what the command left in private memory is taken
-     * back. */
+    /* A command's transaction was undone, so the part takes back what the command left in private
+     * memory. */
     void (*undone)(struct cmd *c);
-    /* A script or an EXEC was rolled back (exec_savepoint.h). Its transaction goes on, with its
+    /* A script or an EXEC was rolled back (exec_savepoint.h). Its transaction continues, with its
      * locks, and may commit. */
     void (*rolled_back)(struct engine *e);
     /* A request that set session->returns has ended, with whatever reply. */
@@ -79,23 +80,23 @@ struct part {
      * the change's transaction, with the shard's lock (a loader's bare transaction needs none), so
      * what they write through it is undone with the change. False: tx->want says why.
      *
-     * No database pays for what a part allocates (shm_account.h). A look-up for writing names
-     * its database as the payer; keyspace_find_at does not.
+     * No database pays for what a part allocates (shm_account.h). A lookup for writing names its
+     * database as the payer; keyspace_find_at does not.
      *
      * Of `key`, use only name, database, position and shard. Keep no pointer or offset of an entry:
      * the housekeeper moves entries and calls nothing. */
 
     /* `leaving` is not NULL: this value is about to leave the key, which is deleted, expires, is
-     * evicted, renamed or overwritten. It can still be read.
-     * `leaving` is NULL: a change of the key is complete (keyspace_changed), maybe one in place, or
-     * of its expiry alone. keyspace_find_at tells what the key has now, if anything. One change may
-     * be reported several times. A change of a stream's consumer groups alone may not be. */
+     * evicted, renamed or overwritten. It can still be read. `leaving` is NULL: a change of the key
+     * is complete (keyspace_changed), maybe one in place, or of its expiry alone. keyspace_find_at
+     * finds what the key has now, if anything. One change may be reported several times. A change
+     * of a stream's consumer groups alone may not be. */
     bool (*key_changed)(
         struct cmd *c, const struct key_ref *key, const struct shm_entry_sh *leaving);
     /* True: the part has a word in the shard (keyspace_indexes). While all such words are 0, it
      * needs no key_changed, so writes pay nothing for it. */
     bool is_index;
-    /* A key has come whole from a snapshot or a leader's full copy, from DEBUG POPULATE, or by
+    /* A key has come whole from a snapshot or a primary's full sync, from DEBUG POPULATE, or by
      * RESTORE, RENAME, COPY or MOVE. These four call key_changed too. */
     bool (*key_loaded)(struct cmd *c, const struct key_ref *key);
     /* A database is about to lose its keys in this shard. All shards are held, and each gets a call.
@@ -112,17 +113,18 @@ struct part {
     void (*before_commit)(struct cmd *c);
     /* ---- a client ---- */
     size_t session; /* bytes that a session keeps for it (part_session) */
-    /* Private memory behind these bytes, and behind what else a session has of this part. */
+    /* Returns the private memory that these bytes point to, and any other that the part keeps for
+     * the session. */
     size_t (*session_memory)(const struct session *s);
-    /* Adds to the client's line in CLIENT LIST, as every process shows it: " name=value". Returns
-     * how many bytes; at most `room`. */
+    /* Adds " name=value" to the client's line in CLIENT LIST. Returns the bytes that it has
+     * written, at most `room`. */
     size_t (*session_tell)(const struct session *s, char *to, size_t room);
     /* RESET: as if the client had just connected. */
     void (*session_reset)(struct engine *e, struct session *s);
-    /* Its user's rights have changed to u's. False: he may not have what the session has of this
-     * part, so the client is to be closed. */
+    /* The rights of the client's user have changed to u's. False: they do not allow what the
+     * session has in this part, so the client must be closed. */
     bool (*session_permitted)(const struct session *s, const struct acl_user *u);
-    /* It has gone. */
+    /* The client has disconnected. */
     void (*session_end)(struct engine *e, struct session *s);
 };
 
@@ -132,7 +134,7 @@ struct part {
 struct part_places {
     size_t shared[PARTS], each[PARTS];
     size_t workers; /* where the first worker's piece begins */
-    size_t worker;  /* bytes of all pieces of one */
+    size_t worker;  /* bytes of all pieces of one worker */
 };
 extern struct part_places part_places;
 
@@ -148,18 +150,19 @@ part_of_worker(const struct control_sh *c, enum part_id id, unsigned worker)
         part_places.each[id];
 }
 
-/* What lasts of all parts, in the order of the table. False: there is no more. */
+/* Returns the i-th carried range of all parts, in the order of the table. False: there are no
+ * more. */
 struct control_last_sh;
 bool parts_last(unsigned i, struct control_last_sh *last);
 
 struct shm_region;
-/* The region was just made, for so many workers: what is needed later has no memory yet. */
+/* Marks the `later` ranges of a new region as having no memory yet. */
 void parts_later(const struct shm_region *r, unsigned workers);
 
 /* ---- what general code calls ---- */
 
 void parts_start(struct control_sh *c);
-/* False: no private memory. What was opened is closed again. */
+/* False: no private memory; it has closed the parts that it had opened. */
 bool parts_open(struct engine *e);
 void parts_inherit(struct engine *e);
 void parts_turn(struct engine *e);
@@ -169,7 +172,7 @@ void parts_undone(struct cmd *c);
 void parts_rolled_back(struct engine *e);
 void parts_request_end(struct engine *e, struct session *s);
 
-/* False: a part has failed (tx->want), and those behind it were not called. */
+/* False: a part has failed (tx->want), and the later ones were not called. */
 bool parts_key_changed(
     struct cmd *c, const struct key_ref *key, const struct shm_entry_sh *leaving);
 bool parts_key_loaded(struct cmd *c, const struct key_ref *key);
@@ -178,12 +181,12 @@ bool parts_dbs_swapped(struct cmd *c, unsigned shard, unsigned a, unsigned b);
 void parts_key_expires(struct cmd *c, const struct key_ref *key);
 void parts_before_commit(struct cmd *c);
 
-/* What a session keeps for a part, zero at first. NULL: no private memory. */
+/* Returns the session's bytes for a part, which start as zeros. NULL: no private memory. */
 void *part_session(struct session *s, enum part_id id);
-/* The same, but NULL also if nothing was ever kept. */
+/* The same without allocating: NULL if the session has no such bytes yet. */
 void *part_session_look(const struct session *s, enum part_id id);
 size_t parts_session_memory(const struct session *s);
-/* What parts add to the client's line, with its end. */
+/* Writes what all parts add to the client's line, and a NUL. */
 void parts_session_tell(const struct session *s, char *to, size_t room);
 void parts_session_reset(struct engine *e, struct session *s);
 bool parts_session_permitted(const struct session *s, const struct acl_user *u);

@@ -1,6 +1,7 @@
-/* persist.c - what commands mind of the log and its file (see persist.h).
+/* persist.c - the state of the append-only file as commands see it: when writes wait or are refused
+ * (see persist.h).
  *
- * With the log off all of it is a few loads a batch.
+ * With the log off, all this costs a few loads for each batch.
  */
 #include "runtime/server/persist.h"
 
@@ -14,7 +15,7 @@
 #include "shm/shm_proc.h"
 #include "shm/log/shm_ring.h"
 
-#define LATE_NS 2000000000LL /* as Redis lets writing go on for 2 s while a sync hangs */
+#define LATE_NS 2000000000LL /* Redis also accepts writes for 2 s while a sync hangs */
 
 bool
 persist_start_log(struct shm_region *r, const struct config_sh *settings, unsigned slots,
@@ -25,7 +26,7 @@ persist_start_log(struct shm_region *r, const struct config_sh *settings, unsign
         return !config_requires_log(settings); /* the persister reports it, and tries again */
     p->start_ticket = atomic_load(&r->header->ticket);
     atomic_store(&p->start, kind);
-    /* nothing that is logged is ever missing in the file then, so replies may wait for it */
+    /* the file then gets all that is logged, so replies may wait for it */
     if (kind != PERSIST_START_BASE) {
         atomic_store(&p->aof_state, PERSIST_AOF_ON);
         atomic_fetch_and(&p->refuse_writes, ~(uint32_t)PERSIST_REFUSE_NO_LOG);
@@ -41,7 +42,7 @@ persist_rewriting(const struct engine *e)
     bool begins = config_requires_log(&e->control->config.live) &&
         (atomic_load(&p->aof_state) != PERSIST_AOF_ON || fileless);
     bool asked = order_is_open(order_of(e->control, ORDER_REWRITE));
-    /* one that was asked for waits for its end only */
+    /* a requested rewrite waits only for the end of a running save */
     bool saves = atomic_load(&p->save.since_ms) != 0;
     bool runs = atomic_load(&p->rewrite_runs) || begins || (asked && !saves);
     bool done = atomic_load(&p->rewrites) || atomic_load(&p->rewrite_failures);
@@ -51,10 +52,10 @@ persist_rewriting(const struct engine *e)
         .takes_s = runs ? clock_wall_ms() / 1000 - atomic_load(&p->rewrite_begun_s) : -1};
 }
 
-/* Is something not on the disk for too long? What the persister has not even seen (because it is stopped) counts from its last
- * sign of life on. */
+/* Has a change been waiting too long for the disk? If the persister has not even seen it, because
+ * it is stopped, the time counts from its last heartbeat. */
 static bool
-is_late(const struct engine *e)
+is_disk_behind(const struct engine *e)
 {
     const struct persist_sh *p = &e->control->persist;
     const struct shm_slot_sh *slot = &e->region->slots[e->control->first_slot[SHM_PROC_PERSISTER]];
@@ -115,10 +116,10 @@ persist_look(struct engine *e)
     x->writes_wait = refuse & PERSIST_REFUSE_ENDING;
     x->follows = shm_mode_role(e->region) == SHM_FOLLOWS;
     bool alone = atomic_load_explicit(&e->control->alone, memory_order_relaxed) != 0;
-    /* clients that read at a node which is a replica by its map are content with what that has */
+    /* clients that read from a node that the map calls a replica accept stale data */
     bool reads = e->cluster && (x->map_reads || config_yes(e, PARAM_CLUSTER_ALLOW_READS_WHEN_DOWN));
     x->stale = x->follows && ((alone && !reads) || !config_yes(e, PARAM_REPLICA_SERVE_STALE_DATA));
-    /* who leads under a lease looks at it behind each command */
+    /* a primary with a lease checks it after each command */
     x->quorum = (persist_quorum(e) > 1 ||
                     atomic_load_explicit(&e->control->managed, memory_order_relaxed) != 0) &&
         !x->follows;
@@ -136,7 +137,8 @@ persist_look(struct engine *e)
         atomic_load_explicit(&e->control->persist.aof_state, memory_order_relaxed) ==
             PERSIST_AOF_ON;
     x->notes_tickets |= x->log_always || shm_ring_used_for(e->region, SHM_RING_STREAM);
-    x->writes_wait |= (policy == CONFIG_FSYNC_EVERYSEC && is_late(e)) || persist_is_throttled(e);
+    x->writes_wait |= (policy == CONFIG_FSYNC_EVERYSEC && is_disk_behind(e)) ||
+        persist_is_throttled(e);
 }
 
 unsigned
@@ -145,9 +147,10 @@ persist_wait_event(const struct engine *e)
     const struct persist_sh *p = &e->control->persist;
     if (atomic_load(&p->refuse_writes) & PERSIST_REFUSE_ENDING)
         return WAIT_SHUTDOWN;
-    /* A throttle may have run out since the look, so any counts unless the disk is late. */
+    /* A throttle may have run out since persist_look, so any throttle counts unless the disk is
+     * late. */
     const bool is_disk_late = config_fsync(&e->control->config.live) == CONFIG_FSYNC_EVERYSEC &&
-        is_late(e);
+        is_disk_behind(e);
     return is_disk_late || atomic_load(&p->throttled_until_ns) == 0 ? WAIT_LOG : WAIT_BACKPRESSURE;
 }
 
@@ -157,12 +160,14 @@ persist_ticket(const struct cmd *c)
     const struct shm_region *r = c->engine->region;
     uint64_t most = 0;
     for (unsigned i = 0; i < c->nkeys; i++) {
-        /* acquire: whoever's change was seen had stored this before; pairs with publish() in shm_tx.c */
+        /* acquire: the writer of any change that was seen had stored this before; pairs with the
+         * store in shm_tx.c */
         uint64_t ticket = atomic_load_explicit(
             &r->locks[c->keys[i].shard].last_ticket, memory_order_acquire);
         most = ticket > most ? ticket : most;
     }
-    /* it looked everywhere; or it may have, as a transaction or a script: its keys do not tell */
+    /* the command has read all shards, or may have: the keys of a transaction or script do not
+     * tell */
     if ((c->nkeys == 0 && (c->row->flags & (CMD_WRITE | CMD_READONLY))) ||
         (c->row->flags & (CMD_IN_TX | CMD_SEES_MORE)) || c->row->in_multi == IN_MULTI_EXEC)
         most = atomic_load(&r->header->ticket) - 1;
@@ -192,7 +197,8 @@ void
 persist_wake(struct engine *e)
 {
     unsigned slot = e->control->first_slot[SHM_PROC_PERSISTER];
-    /* the record was published before; pairs with the persister's fence between its own store of this word and its look */
+    /* the record is published already; pairs with the persister's fence between its store of this
+     * word and its check of the rings */
     atomic_thread_fence(memory_order_seq_cst);
     if (atomic_load_explicit(&e->region->slots[slot].sleeping, memory_order_relaxed) &&
         atomic_exchange(&e->region->slots[slot].sleeping, 0) && e->hooks.wake)

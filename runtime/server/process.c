@@ -1,4 +1,5 @@
-/* process.c - first steps, orders and end of a child (see process.h). Process: every child. */
+/* process.c - starts a child, reads its orders and stops it (see process.h). Process: every
+ * child. */
 #include "runtime/server/process.h"
 
 #include <errno.h>
@@ -16,7 +17,7 @@
 #include "shm/shm_crash.h"
 #include "shm/shm_proc.h"
 
-#define ORPHAN_S 1 /* the next start waits for that */
+#define ORPHAN_S 1 /* an orphan lives this long, and the next start waits for it */
 
 void
 process_begin(const struct heritage *h)
@@ -50,9 +51,10 @@ process_title(const struct heritage *h, const char *what, int number)
     title_set(name, title);
 }
 
-/* Those of an earlier server's process; this one's master tells of its children itself. */
+/* Logs the last message of a process of an earlier server. The master logs those of its own
+ * children. */
 static void
-tell_last_words(uint32_t pid, char words[SHM_PANIC_BYTES])
+log_last_message(uint32_t pid, char words[SHM_PANIC_BYTES])
 {
     words[SHM_PANIC_BYTES - 1] = '\0';
     for (char *p = words; *p; p++)
@@ -80,13 +82,13 @@ process_take(const struct heritage *h, unsigned slot)
     bool closes_clients = heritage_kind(h, slot) == SHM_PROC_REPLICATOR;
     if (heritage_kind(h, slot) != SHM_PROC_WORKER &&
         !descriptors_leave(h->metrics_listener, closes_clients))
-        _exit(1); /* no memory for a table of its own: another one will try */
+        _exit(1); /* no memory for its own descriptor table: another process will try */
     atomic_store(&h->report->slot, slot + 1);
     h->region->wake = wake_for_mail;
     h->region->wake_arg = (void *)(uintptr_t)h;
     if (earlier)
-        tell_last_words(before, words);
-    /* its owner may have died before it woke whom it wrote to */
+        log_last_message(before, words);
+    /* the previous owner may have died between sending mail and waking the receiver */
     for (unsigned other = 0; other < h->region->nslots; other++)
         if (other != slot && atomic_load(&h->region->slots[other].state) != SHM_PROC_VACANT)
             process_want(h, other, SHM_PROC_WANTED_MAIL);
@@ -108,11 +110,12 @@ process_turned(struct shm_slot_sh *slot)
     atomic_store_explicit(&slot->heartbeat_ns, (uint64_t)clock_ns(), memory_order_relaxed);
 }
 
-/* ---- behind the master's death ------------------------------------------------------------------------- */
+/* ---- after the master's death ---------------------------------------------------------------- */
 
 static volatile sig_atomic_t orphan;
 
-/* The first alarm tells of the master's death, the second one is the process's own. */
+/* The first alarm signals the master's death. The second one, which this sets, kills the
+ * process. */
 static void
 on_alarm(int number)
 {
@@ -136,7 +139,7 @@ process_is_orphan(void)
     return orphan;
 }
 
-/* ---- orders and end -------------------------------------------------------------------------------------- */
+/* ---- orders and exit ------------------------------------------------------------------------- */
 
 enum process_order
 process_orders(const struct heritage *h)
@@ -164,5 +167,5 @@ process_want(const struct heritage *h, unsigned slot, uint32_t bits)
     atomic_fetch_or(
         &h->region->slots[slot].wanted, bits); /* seq_cst; pairs with the owner's exchange */
     ssize_t n = write(h->wake[slot], &one, sizeof one);
-    (void)n; /* full is awake enough */
+    (void)n; /* a full eventfd wakes its reader anyway */
 }

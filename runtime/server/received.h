@@ -1,4 +1,4 @@
-/* received.h - data from a full sync, a slot move or a restore must reach the disk at once.
+/* received.h - asks for a prompt save of data that came by a full sync, a slot move or a restore.
  *
  * Such data may be years old, so they must not wait for a save point as new writes do. Any process
  * asks for a save by raising a number. The persister (persist/received_save.h) answers all numbers
@@ -25,8 +25,8 @@ received_ask_save(struct control_sh *c)
     return atomic_fetch_add(&c->persist.received.asked, 1) + 1;
 }
 
-/* The master has loaded so many keys that no snapshot has. They count as unsaved changes, in the slot of
- * the persister, which counts none at that time. */
+/* Notes that the master has loaded `keys` keys that no snapshot has. They count as unsaved changes,
+ * in the slot of the persister, which counts none at that time. */
 static inline void
 received_note_load(struct control_sh *c, uint64_t keys)
 {

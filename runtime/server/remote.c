@@ -99,7 +99,7 @@ remote_close(struct remote *r)
         watcher.watch(watcher.arg, r, false);
     if (r->ssl) {
         if (!r->ended && SSL_is_init_finished(r->ssl))
-            SSL_shutdown(r->ssl); /* says goodbye, as far as the socket takes it */
+            SSL_shutdown(r->ssl); /* sends close_notify, if the socket has room */
         ERR_clear_error();
         SSL_free(r->ssl);
     }
@@ -131,7 +131,7 @@ would_wait(ssize_t n)
     return n < 0 && (errno == EAGAIN || errno == EINTR);
 }
 
-/* ---- in the clear ---------------------------------------------------------------------------- */
+/* ---- without TLS ----------------------------------------------------------------------------- */
 
 static bool
 receive_plain(struct remote *r, bool *moved)
@@ -177,16 +177,16 @@ begin_tls(struct remote *r)
     return !r->ended;
 }
 
-/* OpenSSL has returned this. Has it done what it was asked? If it never will, the session ends. */
+/* Has the OpenSSL call with this result succeeded? After a permanent error the session ends. */
 static bool
-has_done(struct remote *r, int result)
+tls_call_succeeded(struct remote *r, int result)
 {
     int error = SSL_get_error(r->ssl, result);
     if (error == SSL_ERROR_SSL)
         tls_session_fault(r->ssl, r->why);
     if (error != SSL_ERROR_NONE && error != SSL_ERROR_WANT_READ && error != SSL_ERROR_WANT_WRITE)
         r->ended = true;
-    ERR_clear_error(); /* else OpenSSL takes it for the next call's */
+    ERR_clear_error(); /* else OpenSSL would report it for the next call */
     return error == SSL_ERROR_NONE;
 }
 
@@ -197,7 +197,7 @@ send_tls(struct remote *r)
     for (unsigned i = 0; i < MOVE_RECORDS && buf_pending(&r->out) > 0; i++) {
         size_t n = buf_pending(&r->out) < RECORD ? buf_pending(&r->out) : RECORD;
         int sent = SSL_write(r->ssl, buf_head(&r->out), (int)n);
-        if (!has_done(r, sent))
+        if (!tls_call_succeeded(r, sent))
             return;
         buf_consume(&r->out, (size_t)sent);
     }
@@ -208,14 +208,14 @@ receive_tls(struct remote *r)
 {
     for (unsigned i = 0; i < MOVE_RECORDS && buf_reserve(&r->in, RECORD); i++) {
         int n = SSL_read(r->ssl, r->in.data + r->in.len, RECORD);
-        if (!has_done(r, n))
+        if (!tls_call_succeeded(r, n))
             return;
         r->in.len += (size_t)n;
     }
     r->ended |= buf_failed(&r->in);
 }
 
-/* It grows with each step, also of a handshake, and of a record that is not whole yet. */
+/* A number that grows with any progress, also within a handshake or a record. */
 static uint64_t
 progress_of(const struct remote *r)
 {
@@ -232,7 +232,7 @@ move_tls(struct remote *r, bool *moved)
     }
     uint64_t before = progress_of(r);
     ERR_clear_error();
-    if (SSL_is_init_finished(r->ssl) || has_done(r, SSL_do_handshake(r->ssl))) {
+    if (SSL_is_init_finished(r->ssl) || tls_call_succeeded(r, SSL_do_handshake(r->ssl))) {
         send_tls(r);
         if (!r->why[0]) /* a server that has closed may have said why: that can still be read */
             receive_tls(r);
@@ -277,7 +277,7 @@ remote_wait(const struct remote *r, int wait_ms)
 {
     bool sends = !r->connected || wants_to_send(r);
     struct pollfd p = {.fd = r->fd, .events = (short)(POLLIN | (sends ? POLLOUT : 0))};
-    poll(&p, 1, wait_ms); /* of a negative descriptor nothing comes */
+    poll(&p, 1, wait_ms); /* poll ignores a negative descriptor */
 }
 
 bool
@@ -296,7 +296,7 @@ remote_line(struct remote *r, char *line, size_t cap)
     return true;
 }
 
-/* ---- a dead process's ------------------------------------------------------------------------ */
+/* ---- connections of a dead process ----------------------------------------------------------- */
 
 void
 remote_inherit(int fd)
@@ -310,7 +310,7 @@ remote_inherit(int fd)
 static bool
 has_ended(int fd)
 {
-    char answers[RECEIVE]; /* nobody wants them */
+    char answers[RECEIVE]; /* are discarded */
     ssize_t n;
     do {
         n = recv(fd, answers, sizeof answers, MSG_DONTWAIT);

@@ -1,9 +1,9 @@
-/* report.h - what a child tells the master of itself, in memory that outlives it.
+/* report.h - the shared page in which a child reports its state and its crash to the master.
  *
- * Each child has one in a page that it shares with the master alone. While it lives it notes what
- * it is and does; when it crashes, its last act is to write down where (panic.h). The master reads
- * it when it has reaped the child, and tells it in the log (master/supervise/deaths.h). It trusts nothing
- * there further than it must: a process that dies may have written anything.
+ * Each child has one, which it shares with the master alone. The child notes there what it is and
+ * does. If it crashes, it writes down where (panic.h). The master reads the page after it has
+ * reaped the child, and logs it (master/supervise/deaths.h). It checks all that it reads, because a
+ * dying process may have written anything.
  *
  * Process: written by one child, read by the master. Locks: none.
  */
@@ -30,8 +30,8 @@ struct report {
     _Atomic uint32_t served;     /* it has been UP */
     _Atomic uint32_t slot;       /* 1 + the slot that it took; 0: none, a standby */
     _Atomic uint64_t clients;    /* connected to it at the end of its last turn */
-    const char *_Atomic
-        doing; /* what it does: a constant of the program, the same for all; NULL: nothing */
+    /* what it does: a string constant, whose address is the same in all processes; NULL: nothing */
+    const char *_Atomic doing;
     struct panic_report crash;
 };
 

@@ -1,4 +1,5 @@
-/* restoring.h - is `kvstash-cli restore` replacing the data? Then other clients get -LOADING.
+/* restoring.h - tells whether `kvstash-cli restore` is replacing the data. Other clients then get
+ * -LOADING.
  *
  * Two things keep clients from the data. A connection that has begun a restore does so on this
  * server alone, until it ends; the data are still the old ones then. The mark (restore_mark.h) does
@@ -20,7 +21,7 @@
     "LOADING A restore is replacing the dataset; if it was interrupted, run kvstash-cli restore "  \
     "again"
 #define RESTORING_SILENCE_S 30
-/* Whose --restore-from may be about to replace the data; bits. */
+/* Bits that say whose --restore-from may be about to replace the data. */
 #define RESTORING_OWN 1u       /* the master sets and clears it */
 #define RESTORING_ANNOUNCED 2u /* any member's: a worker sets it, and either clears it */
 
@@ -87,8 +88,8 @@ restoring_is_awaited(const struct control_sh *c)
     return (atomic_load(&restoring_shared(c)->awaited) & RESTORING_OWN) != 0;
 }
 
-/* Are other clients than the tool's kept from the data? Each write asks, so it has one branch. The
- * run is read first: its connection sets the mark before it goes. */
+/* Are all clients but the tool's kept from the data? Each write calls this, so it has only one
+ * branch. It reads the run first, because the run's connection sets the mark before it closes. */
 static inline bool
 restoring_is_on(const struct control_sh *c)
 {

@@ -15,8 +15,8 @@ void
 sealed_start(struct engine *e)
 {
     if (!config_yes(e, PARAM_SEAL_WORKERS) || seal_missing())
-        return;       /* the master has told it */
-    usage_publish(e); /* it keeps the file that it reads open */
+        return;       /* the master has logged that */
+    usage_publish(e); /* opens the file that it reads from now on */
     if (!seal_process(&e->control->slot[e->slot].refused_calls))
         fallback_use(FALLBACK_SEAL, "%s", strerror(errno));
 }

@@ -1,9 +1,9 @@
-/* sealed.h - a process that reads what anybody sends gives up what it does not need of the system
- * (base/seal.h). What it wants of files and names, others do for it: the master for workers
- * (server/errand.h), a helper process for the replicator (replicator/helper.h).
+/* sealed.h - applies the seccomp filter (base/seal.h) to the processes that read untrusted input.
+ * Other processes open files and look up host names for them: the master for workers
+ * (server/errand.h), and a helper process for the replicator (replicator/helper.h).
  *
- * What is open already stays in reach. For a worker that is all that the master and other workers
- * have open, clients' sockets above all (connections/descriptors.h).
+ * Descriptors that are open already stay usable. For a worker that is all that the master and other
+ * workers have open, clients' sockets above all (connections/descriptors.h).
  *
  * Process: worker, replicator. Locks: none.
  */
@@ -12,9 +12,10 @@
 
 #include "runtime/server/engine.h"
 
-/* The last step before the process serves; never, if seal-workers says no. */
+/* Applies the filter, as the last step before the process serves. It does nothing with
+ * `seal-workers no`. */
 void sealed_start(struct engine *e);
-/* Tells the log what was refused, each call once. */
+/* Logs each blocked system call once. */
 void sealed_look(void);
 
 #endif

@@ -1,14 +1,14 @@
-/* tbl_checks.h - the table of checks; included by check.h and exec_refuse.c, which define the words
- * that they want.
+/* tbl_checks.h - the checks that can refuse or delay a request. check.h and exec_refuse.c include
+ * this table, and define the macros that they need.
  *
  *     CHECK(name, when)         the request q is refused if `when` is true and check_name(q) too
- *     CHECK_EACH(name, when)    likewise, and the answer depends on the arguments or on what changes
- *                               meanwhile: so the next request is asked again, though it be alike
- *     HOLD(event, when)         the request is not refused, but waits and comes again; `event` is
+ *     CHECK_EACH(name, when)    likewise, but the answer depends on the arguments or on changing
+ *                               state, so the next request is checked even if it is alike
+ *     HOLD(event, when)         the request is not refused, but waits and runs again; `event` is
  *                               its row of tbl_waits.h, and is evaluated only then
  *
  * `when` costs next to nothing and is false for most requests, so that hardly any function is
- * called. The order is Redis's: of several errors a client gets the one that Redis would tell.
+ * called. The order is Redis's, so of several errors a client gets the same one as from Redis.
  */
 #ifndef CHECK
 #define CHECK(name, when)

@@ -1,8 +1,8 @@
-/* tbl_parts.h - the table of parts; included by part.h and part.c with PART defined.
+/* tbl_parts.h - the list of subsystems ("parts"). part.h and part.c include it with PART defined.
  *
  *     PART(name)    its row is `const struct part part_name`, in the part's own file
  *
- * They are opened, and do their regular work, in this order, and are closed in the opposite one.
+ * Parts are opened and do their regular work in this order, and are closed in the opposite one.
  */
 PART(stats)
 PART(orders)

@@ -3,7 +3,7 @@
  * Each reason is a row of tbl_waits.h. Code that holds a request back names the row in
  * exec_state.wait, unless exec.c can tell it from the transaction. The worker then parks the
  * request or holds the reply, and counts that (worker/wait_clock.h). So a request that does not
- * wait meets none of this. BLPOP and WAIT are no wait events: their clients asked to wait.
+ * wait meets none of this. BLPOP and WAIT are not wait events, because their clients asked to wait.
  *
  * Process: any. Locks: none.
  */
