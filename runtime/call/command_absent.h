@@ -1,4 +1,4 @@
-/* command_absent.h - the commands of Redis 8 and Valkey 9 that kv-stash lacks.
+/* command_absent.h - lists the commands of Redis 8 and Valkey 9 that kv-stash lacks.
  *
  * They have no row, so COMMAND does not list them. This one table gives clients their error, the
  * manual its list, and ACL the names that it accepts: the users of those servers name them in their
@@ -26,8 +26,8 @@ extern const struct command_absent commands_absent[];
 
 /* Is it one of these commands? `name` has `len` bytes, in any case. */
 bool command_absent_is(const char *name, size_t len);
-/* May an ACL rule have this after its sign, although kv-stash has no such command or category? For
- * example "@pathhash" or "backup|start". */
+/* May an ACL rule have this name after its + or -, although kv-stash has no such command or
+ * category? For example "@pathhash" or "backup|start". */
 bool command_absent_is_rule(const char *name, size_t len);
 
 #endif

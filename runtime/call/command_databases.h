@@ -1,4 +1,5 @@
-/* command_databases.h - which databases the arguments of a request name (command_row.databases).
+/* command_databases.h - finds the databases that the arguments of a request name
+ * (command_row.databases).
  *
  * ACL's rules on databases and database-limit ask this before the command runs.
  *
@@ -19,12 +20,13 @@ struct command_request {
     unsigned databases; /* how many the server has */
 };
 
-/* The next argument behind number `after` that names a database of the server, with that database
- * in *db; 0: there is none. It passes over other values, for which the command replies an error. */
+/* Returns the next argument after number `after` that names a database of the server, and sets *db;
+ * 0: there is none. It skips other values, for which the command replies an error. */
 int command_databases_next(const struct command_request *r, int after, unsigned *db);
-/* The database in which the request stores: that of MOVE and COPY, else the client's. */
+/* Returns the database that the request writes to: the target of MOVE and COPY, else the
+ * client's. */
 unsigned command_databases_target(const struct command_request *r);
-/* The client's database when the request has run. */
+/* Returns the client's database after the request has run. */
 unsigned command_databases_after(const struct command_request *r);
 
 #endif

@@ -1,7 +1,8 @@
-/* command_keys.c - finding keys among arguments (contract in command_keys.h).
+/* command_keys.c - finds the keys among a request's arguments (see command_keys.h).
  *
- * A specification first says where to begin (a place, or behind a word), then which arguments from there on are keys
- * (a range, or as many as an argument says). The rules, also for what does not fit, are those of Redis 7.0.15.
+ * A specification first says where to begin (at an index, or after a keyword), then which arguments
+ * from there on are keys (a range, or as many as an argument says). The rules, also for invalid
+ * arguments, are those of Redis 7.0.15.
  *
  * Process: workers. Locks: none. Fails: returned.
  */
@@ -20,9 +21,9 @@ is_word(const struct resp_arg *a, const char *word)
     return strlen(word) == a->len && strncasecmp(a->data, word, a->len) == 0;
 }
 
-/* Where a specification begins; 0: nowhere. */
+/* Returns the argument at which a specification begins; 0: none. */
 static int
-begin_of(const struct command_key_spec *spec, int argc, const struct resp_arg *argv)
+first_of_spec(const struct command_key_spec *spec, int argc, const struct resp_arg *argv)
 {
     if (spec->begin == KEY_BEGIN_INDEX)
         return spec->index;
@@ -36,9 +37,9 @@ begin_of(const struct command_key_spec *spec, int argc, const struct resp_arg *a
     return 0;
 }
 
-/* The last of the keys that begin at *first, which may move; 0: none can be told. */
+/* Returns the last of the keys that begin at *first, which it may advance; 0: it cannot tell. */
 static int64_t
-end_of(const struct command_key_spec *spec, int argc, const struct resp_arg *argv, int *first)
+last_of_spec(const struct command_key_spec *spec, int argc, const struct resp_arg *argv, int *first)
 {
     if (spec->find == KEY_FIND_RANGE) {
         if (spec->last >= 0)
@@ -57,7 +58,8 @@ end_of(const struct command_key_spec *spec, int argc, const struct resp_arg *arg
     return *first + (n - 1) * spec->step;
 }
 
-/* The keys that the specifications tell; -1: one of them does not fit the arguments, or cannot tell. */
+/* Finds the keys by the specifications; -1: one of them does not fit the arguments, or cannot
+ * tell. */
 static int
 find_specified(const struct command_row *row, int argc, const struct resp_arg *argv,
     struct command_key *found, int cap)
@@ -66,10 +68,10 @@ find_specified(const struct command_row *row, int argc, const struct resp_arg *a
     for (const struct command_key_spec *spec = row->keys; spec && spec->flags; spec++) {
         if (spec->flags & KEY_NOT_KEY)
             continue;
-        int first = begin_of(spec, argc, argv);
+        int first = first_of_spec(spec, argc, argv);
         if (first == 0 && spec->begin == KEY_BEGIN_KEYWORD)
             continue; /* an option that is not given */
-        int64_t last = first > 0 ? end_of(spec, argc, argv, &first) : 0;
+        int64_t last = first > 0 ? last_of_spec(spec, argc, argv, &first) : 0;
         if (first <= 0 || last < first || last >= argc)
             return -1;
         for (int i = first; i <= last; i += spec->step, n++)
@@ -101,8 +103,8 @@ command_keys_used(const struct command_row *row, int argc, const struct resp_arg
     return n < 0 ? 0 : n;
 }
 
-/* Where a number of keys is not quite one, Redis takes what C's atoi() makes of it, names the key to store in last, and tells
- * no flags. */
+/* If numkeys is not a clean number, Redis takes what atoi() makes of it, lists the destination key
+ * last, and reports no flags. */
 static int
 find_counted_loosely(const struct command_row *row, int argc, const struct resp_arg *argv,
     struct command_key *found, int cap)
@@ -141,7 +143,7 @@ command_keys_find(const struct command_row *row, int argc, const struct resp_arg
                           : find_counted_loosely(row, argc, argv, found, cap);
 }
 
-/* ---- commands whose keys only their own options tell ------------------------------------------------------------------ */
+/* ---- commands whose keys depend on their options --------------------------------------------- */
 
 static int
 add_key(struct command_key *found, int cap, int n, int arg, uint32_t flags)
@@ -194,7 +196,7 @@ command_keys_georadius(int argc, const struct resp_arg *argv, struct command_key
     return store ? add_key(found, cap, n, store, KEY_OW | KEY_UPDATE) : n;
 }
 
-/* STREAMS may be the name of a group, too: only the options in front of it tell. */
+/* STREAMS may also be the name of a group, so this parses the options before it. */
 int
 command_keys_xread(int argc, const struct resp_arg *argv, struct command_key *found, int cap)
 {
@@ -233,7 +235,7 @@ command_keys_routed(const struct command_row *row, int argc, const struct resp_a
     return n;
 }
 
-/* An empty key makes room for those behind KEYS; where it is not empty, the command refuses them. */
+/* With an empty key, the keys follow KEYS. With any other key, the command refuses that option. */
 int
 command_keys_migrate(int argc, const struct resp_arg *argv, struct command_key *found, int cap)
 {
@@ -250,7 +252,7 @@ command_keys_migrate(int argc, const struct resp_arg *argv, struct command_key *
 
 /* ---- flags that the arguments decide ------------------------------------------------------------------------------- */
 
-/* A comparison tells what the value is, as GET does. */
+/* A comparison reveals the value, as GET does. */
 uint32_t
 command_keys_set_flags(int argc, const struct resp_arg *argv, int arg)
 {
@@ -270,7 +272,8 @@ command_keys_delex_flags(int argc, const struct resp_arg *argv, int arg)
     return argc > arg + 1 ? KEY_RW | KEY_ACCESS | KEY_DELETE : KEY_RM | KEY_DELETE;
 }
 
-/* Only GETs, and OVERFLOWs without effect, read; whatever else stands there may be an error, or writes. */
+/* The command only reads if it has nothing but GET and OVERFLOW. Anything else writes, or may be an
+ * error. */
 uint32_t
 command_keys_bitfield_flags(int argc, const struct resp_arg *argv, int arg)
 {

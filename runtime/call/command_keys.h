@@ -1,7 +1,8 @@
-/* command_keys.h - which arguments of a request are keys, and what the command does with each.
+/* command_keys.h - finds the keys among a request's arguments, and how the command uses each.
  *
- * For commands whose keys do not simply stand from row->first to row->last, and for whoever wants the flags.
- * Locks: none; looks at nothing but the row and the arguments.
+ * It serves commands whose keys do not simply stand from row->first to row->last, and callers that
+ * need the flags.
+ * Locks: none; it reads only the row and the arguments.
  */
 #ifndef KVSTASH_SERVER_COMMAND_KEYS_H
 #define KVSTASH_SERVER_COMMAND_KEYS_H
@@ -14,19 +15,21 @@ struct command_key {
     uint32_t flags; /* enum command_key_flag */
 };
 
-/* Finds the keys that a request whose arity is right is going to use: their shards are locked for it. Returns how many there
- * are, of which at most cap are written; 0 if the arguments are impossible: then the command itself will say what is wrong. */
+/* Finds the keys that a request will use, so that exec can lock their shards. Its arity must be
+ * right. Returns how many there are, and writes at most `cap` of them. It returns 0 for invalid
+ * arguments, so that the command itself replies the error. */
 int command_keys_used(const struct command_row *row, int argc, const struct resp_arg *argv,
     struct command_key *found, int cap);
 
 /* Does the command look up keys that no argument names (SORT BY and GET)? */
 bool command_keys_hidden(const struct command_row *row);
 
-/* The same as COMMAND GETKEYS tells it: what the specifications say, also where the command will see it otherwise. */
+/* Finds the keys as COMMAND GETKEYS reports them: by the specifications, even where the command
+ * uses other ones. */
 int command_keys_find(const struct command_row *row, int argc, const struct resp_arg *argv,
     struct command_key *found, int cap);
 
-/* The keys, or channels, whose slot tells which node of a cluster serves the request. */
+/* Finds the keys, or channels, whose slot decides which node of a cluster serves the request. */
 int command_keys_routed(const struct command_row *row, int argc, const struct resp_arg *argv,
     struct command_key *found, int cap);
 

@@ -1,10 +1,11 @@
-/* command_row.h - one row of the command table: what a command is called, takes and does, and how that is told.
+/* command_row.h - one row of the command table: a command's name, arguments, flags, functions and
+ * documentation.
  *
- * COMMAND, COMMAND DOCS, COMMAND GETKEYS, HELP, the manual and the execution of commands read the same row. The rows
- * stand in command/rows_*.c, a file for each group; the macros below are what these files are written with.
+ * COMMAND, COMMAND DOCS, COMMAND GETKEYS, HELP, the manual and the execution of commands read the
+ * same row. The rows stand in command/rows_*.c, a file for each group, which use the macros below.
  *
- * Facts (arity, flags, categories, key specifications, arguments, versions, tips) are those that Redis 7.0.15 tells
- * with COMMAND and COMMAND DOCS; the sentences are our own.
+ * Facts (arity, flags, categories, key specifications, arguments, versions, tips) are those that
+ * Redis 7.0.15 reports with COMMAND and COMMAND DOCS; the sentences are our own.
  */
 #ifndef KVSTASH_SERVER_COMMAND_ROW_H
 #define KVSTASH_SERVER_COMMAND_ROW_H
@@ -56,33 +57,33 @@ enum command_flag {
 #define CMD_SAYS_ONLY CMD_OWN_FLAG(1)
 /* It answers from data that its keys do not name. */
 #define CMD_SEES_MORE CMD_OWN_FLAG(2)
-/* It is no writing command, but it tells others something, or may write after all (a script). */
+/* It is not a writing command, but it publishes something, or may write after all (a script). */
 #define CMD_MAY_REPLICATE CMD_OWN_FLAG(3)
-/* A client that listens to channels in RESP2 may send it. */
+/* A client that is subscribed in RESP2 may send it. */
 #define CMD_WHILE_LISTENING CMD_OWN_FLAG(4)
 /* It is refused like a writing command while files cannot be written, so health checks notice. */
 #define CMD_TELLS_FAULTS CMD_OWN_FLAG(5)
-/* A setting tells who may use it (protected.c). */
+/* A setting decides who may use it (protected.c). */
 #define CMD_PROTECTED CMD_OWN_FLAG(6)
-/* The server's log tells who ran it (admin_log.h). */
+/* The server's log records who ran it (admin_log.h). */
 #define CMD_LOGGED CMD_OWN_FLAG(7)
 /* It reads, unless it names a key to store in (SORT, GEORADIUS). */
 #define CMD_MAY_STORE CMD_OWN_FLAG(8)
 /* It runs in a transaction, although it changes no data. */
 #define CMD_IN_TX CMD_OWN_FLAG(9)
-/* The arguments in the places of keys are something else. */
+/* The arguments in the positions of keys are not keys. */
 #define CMD_NOT_KEYS CMD_OWN_FLAG(10)
-/* A look-up without locks leaves the access clock as it is. */
+/* A lookup without locks leaves the access clock as it is. */
 #define CMD_NO_TOUCH CMD_OWN_FLAG(11)
 /* It may run on private copies of its keys' entries, without locks. */
 #define CMD_COPY_OK CMD_OWN_FLAG(12)
-/* It writes in several transactions, and a dead worker's successor may run it again: it goes on
- * where it was (MIGRATE). */
+/* It writes in several transactions, and a dead worker's successor may run it again: it continues
+ * where it stopped (MIGRATE). */
 #define CMD_RESUMES CMD_OWN_FLAG(13)
 /* It may change keys that it does not name, but that its keys are linked to: the other end of a time
  * series' rule. */
 #define CMD_FOLLOWS_LINKS CMD_OWN_FLAG(14)
-/* No rollback undoes it: it changes its session, or acts on another process. Rows that run behind
+/* No rollback undoes it: it changes its session, or acts on another process. Rows that run after
  * EXEC's commit need no flag (command_is_irreversible). */
 #define CMD_IRREVERSIBLE CMD_OWN_FLAG(15)
 /* Sentinels send it in the transactions with which they change a server's role. */
@@ -124,15 +125,18 @@ enum command_acl {
     ACL_ARRAY = 1 << 29,
 };
 
-/* What becomes of a command between MULTI and EXEC, unless it is refused there (CMD_NO_MULTI). */
+/* How EXEC runs a command that follows MULTI, unless it is refused there (CMD_NO_MULTI). */
 enum command_in_multi {
-    IN_MULTI_QUEUED, /* EXEC runs it in its transaction; but CMD_ADMIN that changes no data as the next ones */
-    IN_MULTI_BEHIND, /* EXEC runs it when its transaction has committed: it waits for others, or tells them in a transaction of its own */
-    IN_MULTI_NOW,    /* it runs at once */
-    IN_MULTI_EXEC,   /* EXEC: likewise, with the flags of what was queued besides its own */
+    /* in its transaction; but a CMD_ADMIN row that changes no data runs after the commit */
+    IN_MULTI_QUEUED,
+    /* after the commit, because it waits for other processes, or notifies them in a transaction of
+     * its own */
+    IN_MULTI_BEHIND,
+    IN_MULTI_NOW,  /* it is not queued, but runs at once */
+    IN_MULTI_EXEC, /* EXEC itself: likewise, and it also has the flags of the queued commands */
 };
 
-/* Which arguments name channels, whose use users may be denied. */
+/* Which arguments name channels, for the ACL check. */
 enum command_channels {
     CHANNEL_ARGS_NONE,
     CHANNEL_ARGS_FIRST,
@@ -145,14 +149,15 @@ enum command_databases {
     DATABASE_ARGS_NONE,
     DATABASE_ARGS_SELECTS, /* the first becomes the client's */
     DATABASE_ARGS_SWAPS,   /* both; it does not use the client's */
-    DATABASE_ARGS_MOVES,   /* it stores in the second */
-    DATABASE_ARGS_OPTION,  /* it stores in that of its option DB */
+    DATABASE_ARGS_MOVES,   /* it writes to the second */
+    DATABASE_ARGS_OPTION,  /* it writes to that of its option DB */
     DATABASE_ARGS_EVERY,   /* none, but it changes all */
 };
 
 /* ---- keys --------------------------------------------------------------------------------------------------------- */
 
-/* What a command does with a key: with the whole of it (one of the first four), with its value, and what is not sure. */
+/* How a command uses a key: the key as a whole (one of the first four flags), its value (the next
+ * four), and special cases. */
 enum command_key_flag {
     KEY_RO = 1 << 0,
     KEY_RW = 1 << 1,
@@ -162,7 +167,7 @@ enum command_key_flag {
     KEY_UPDATE = 1 << 5,
     KEY_INSERT = 1 << 6,
     KEY_DELETE = 1 << 7,
-    KEY_NOT_KEY = 1 << 8,         /* no key, but it is routed like one */
+    KEY_NOT_KEY = 1 << 8,         /* not a key, but it is routed like one */
     KEY_INCOMPLETE = 1 << 9,      /* the specification may miss keys */
     KEY_VARIABLE_FLAGS = 1 << 10, /* the arguments decide: row->key_flags */
 };
@@ -170,18 +175,20 @@ enum command_key_flag {
 enum command_key_begin { KEY_BEGIN_UNKNOWN, KEY_BEGIN_INDEX, KEY_BEGIN_KEYWORD };
 enum command_key_find { KEY_FIND_UNKNOWN, KEY_FIND_RANGE, KEY_FIND_KEYNUM };
 
-/* Where keys stand: where to begin, and which arguments from there on are keys. */
+/* A key specification: where the search begins, and which arguments from there on are keys. */
 struct command_key_spec {
     uint32_t flags; /* enum command_key_flag; 0 ends the list */
     enum command_key_begin begin;
-    const char *keyword; /* KEYWORD: begin behind this word ... */
-    int index; /* ... looked for from here on (negative: from the end, backwards); INDEX: begin here */
+    const char *keyword; /* KEYWORD: begin after this word */
+    /* KEYWORD: search for it from here (negative: backwards from the end); INDEX: begin here */
+    int index;
     enum command_key_find find;
-    int last; /* RANGE: last key, counted from the begin, or if negative from the end of the arguments */
+    /* RANGE: last key, counted from the start, or if negative from the end of the arguments */
+    int last;
     int step;      /* RANGE, KEYNUM: distance between keys */
     int limit;     /* RANGE with last -1: 2 or more stops after that part of the rest */
-    int keynum_at; /* KEYNUM: where the number of keys stands, counted from the begin */
-    int first;     /* KEYNUM: where the first key stands, counted from the begin */
+    int keynum_at; /* KEYNUM: where the number of keys stands, counted from the start */
+    int first;     /* KEYNUM: where the first key stands, counted from the start */
     const char *notes;
 };
 
@@ -229,11 +236,11 @@ struct command_row {
     uint8_t in_multi;  /* enum command_in_multi */
     uint8_t channels;  /* enum command_channels */
     uint8_t databases; /* enum command_databases */
-    /* For looking ahead (exec_ahead.h), 0: none. The argument that is the first key, if there are any, of a
-     * command that says how many keys it has; the one that names the first member, field or element that the
-     * command looks for in its key's value. */
+    /* For prefetching (exec_ahead.h); 0: none. first_named is the argument with the first key, for
+     * a command with numkeys. member is the argument with the first member, field or element that
+     * the command looks up in its key's value. */
     uint8_t first_named, member;
-    /* It ends a script and touches no data. So it does not wait for a load, which may be waiting
+    /* It kills a script and touches no data. So it does not wait for a load, which may be waiting
      * for that script. CMD_LOADING would say so too, but COMMAND shows that flag. */
     bool ends_script;
     /* CMD_ADMIN, but it changes nothing: a worker's successor may run it again. */
@@ -243,7 +250,7 @@ struct command_row {
     bool waits_for_replicas;
     uint64_t acl; /* enum command_acl */
     const struct command_row *subs;
-    const struct command_row *own_subs; /* subcommands that Redis 7.0 has not (command_next_sub) */
+    const struct command_row *own_subs; /* subcommands that Redis 7.0 lacks (command_next_sub) */
     const char *like;                   /* of one of these: the command whose permission it needs */
     const struct command_key_spec *keys;
     /* The flags of the key at argument arg, where KEY_VARIABLE_FLAGS says that they depend on the arguments. */
@@ -253,21 +260,25 @@ struct command_row {
     int (*find_keys)(int argc, const struct resp_arg *argv, struct command_key *found, int cap);
     /* Likewise, where COMMAND GETKEYS and the users' rights go by neither the specifications nor find_keys. */
     int (*tell_keys)(int argc, const struct resp_arg *argv, struct command_key *found, int cap);
-    /* Scripts and functions: what does this request say of itself (the first line of a script)? CMD_READONLY, CMD_WRITE, or 0 for nothing.
-     * Asked only while writes may be held back or refused, or may belong to another node. */
+    /* For scripts and functions: returns the flags that the request declares in the script's first
+     * line. These are CMD_READONLY, CMD_WRITE, or 0. Exec calls it only while writes may be delayed
+     * or refused, or may belong to another node. */
     uint64_t (*declared)(struct engine *e, int argc, const struct resp_arg *argv);
-    /* About how many elements is it going to touch (command/touches.h)? With very many it does not run beside other
-     * clients (long/exec_offload.h). NULL: never many, or only with options that it judges itself (SET). */
+    /* Estimates how many elements the command will touch (command/touches.h). With very many it
+     * moves to an offload worker (long/exec_offload.h). NULL: never many, or only with options that
+     * it judges itself (SET). */
     uint64_t (*touches)(struct cmd *c);
-    /* It changes nothing but one key, by the calls of long/stored.h: this one of c->keys. -1: not so with these arguments,
-     * or touching so many elements is not worth it. NULL: never. */
+    /* Returns the index in c->keys of the only key that the command changes, through the calls of
+     * long/stored.h. -1: these arguments change more, or `elements` are too few to be worth it.
+     * NULL: always -1. */
     int (*stores)(const struct cmd *c, uint64_t elements);
-    /* The rest of the command, when its transaction has committed; EXEC runs it for commands of its own one. False: the command comes again. */
+    /* Runs the rest of the command after its transaction has committed. EXEC calls it for the
+     * queued commands. False: the command runs again. */
     bool (*finish)(struct cmd *c);
-    /* EXEC has rolled back, before or after this command's turn: does what must remain of it, in
-     * EXEC's transaction. Nobody gets its reply. A failure stands in tx->want. */
+    /* Redoes, in EXEC's transaction, the part of the command that must survive a rollback, whether
+     * the command had run or not. Nobody gets its reply. A failure stands in tx->want. */
     command_fn *remains;
-    /* It was refused, with the error that stands in out from mark on. */
+    /* Called when the request was refused; the error stands in `out` from `mark` on. */
     void (*refused)(struct engine *e, struct session *s, struct resp_out *out, size_t mark);
     const char *group, *since, *complexity, *summary;
     unsigned doc_flags; /* enum command_doc_flag */
@@ -277,7 +288,7 @@ struct command_row {
     const struct command_arg *args;
 };
 
-/* ---- words to write rows with ------------------------------------------------------------------------------------------ */
+/* ---- macros for rows ------------------------------------------------------------------------- */
 
 /* One range of keys with its flags; further members (.notes) may follow. For rows with one specification. */
 #define KEYS_RANGE(at, to, every, what, ...)                                                       \
@@ -305,8 +316,8 @@ struct command_row {
         .last = (to), .step = (every), __VA_ARGS__                                                 \
     }
 
-/* For KEY_SPECS: as many keys as the argument says that stands before the first of them; the key behind a word; what no
- * specification can tell. */
+/* For KEY_SPECS: keys that follow their count; the key after a keyword; keys that no specification
+ * can find. */
 #define KEYS_COUNTED(at, what, ...)                                                                \
     {                                                                                              \
         .flags = (what), .begin = KEY_BEGIN_INDEX, .index = (at), .find = KEY_FIND_KEYNUM,         \
@@ -354,15 +365,15 @@ struct command_row {
 #define DEPRECATED(version, instead)                                                               \
     .doc_flags = DOC_DEPRECATED, .deprecated_since = (version), .replaced_by = (instead)
 
-/* Does the command take so many arguments, its name among them? */
+/* Does the command take argc arguments, including its name? */
 static inline bool
 command_takes(const struct command_row *row, int argc)
 {
     return row->arity > 0 ? argc == row->arity : argc >= -row->arity;
 }
 
-/* Does EXEC run it only when its transaction has committed? Administration may have to wait for
- * other processes. */
+/* Does EXEC run it only after the commit? Administrative commands may have to wait for other
+ * processes. */
 static inline bool
 command_runs_behind(const struct command_row *row)
 {

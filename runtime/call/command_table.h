@@ -1,7 +1,7 @@
-/* command_table.h - the command table: all rows, and finding one by name.
+/* command_table.h - the command table: lists all rows, and finds one by name.
  *
- * The rows are constant and stand in groups (command/rows_*.c). An index over those whose function exists is made on
- * first use in each process. No locks: one thread.
+ * The rows are constant and stand in groups (command/rows_*.c). Each process builds an index of the
+ * implemented rows at first use. No locks: one thread.
  */
 #ifndef KVSTASH_SERVER_COMMAND_TABLE_H
 #define KVSTASH_SERVER_COMMAND_TABLE_H
@@ -28,12 +28,13 @@ const struct command_row *command_find(const char *name, size_t len);
 /* Gives a command another name, or none if `to` is empty, for this process and those that it forks. A log may have both names, and a replay
  * knows both. False: there is no such command (why is NULL), or the new name is taken. */
 bool command_rename(const char *from, const char *to, const char **why);
-/* By the name in its row, whatever it is called now. */
+/* Finds a command by its original name, even if it was renamed. */
 const struct command_row *command_find_row(const char *name, size_t len);
-/* Finds a subcommand of a container by the name behind the bar, ignoring case; NULL if there is none. */
+/* Finds a subcommand of a container by the name after the bar, ignoring case; NULL if there is
+ * none. */
 const struct command_row *command_find_sub(
     const struct command_row *container, const char *name, size_t len);
-/* What a request's words name; NULL: no command, or no subcommand. */
+/* Finds the row that a request names; NULL: the command or subcommand does not exist. */
 const struct command_row *command_find_request(int argc, const struct resp_arg *argv);
 /* Finds either by its full name, as in COMMAND INFO: "client|list". */
 const struct command_row *command_find_full(const char *name, size_t len);
@@ -55,7 +56,7 @@ uint64_t command_flags(const struct engine *e, const struct command_row *row);
 size_t command_count(void);
 const struct command_row *command_at(size_t i);
 
-/* The name of a subcommand behind the bar; of a command, its name. */
+/* Returns a subcommand's name after the bar, or a command's name. */
 const char *command_short_name(const struct command_row *row);
 
 /* HELP, for the rows of all containers (help.c). */

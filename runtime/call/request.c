@@ -1,4 +1,4 @@
-/* request.c - the request under way, as all that is told of it has it (see request.h). */
+/* request.c - the id and log context of the running request (see request.h). */
 #include "runtime/call/request.h"
 
 #include "lib/base/log/log.h"

@@ -1,8 +1,8 @@
-/* secret.c - secrets among arguments (see secret.h).
+/* secret.c - tells which arguments of a request are secrets (see secret.h).
  *
- * These commands carry secrets: AUTH and ACL SETUSER in every argument, HELLO and MIGRATE behind their words AUTH, CONFIG SET in
- * the values of parameters whose row says so. Row and words are looked at one by one, so the request may be malformed: a word too many or
- * too few before a secret does not show it.
+ * These commands carry secrets: AUTH and ACL SETUSER in every argument, HELLO and MIGRATE after the
+ * word AUTH, CONFIG SET in the values of parameters whose row says so. Each argument is judged by
+ * itself, so a malformed request with a word too many or too few does not reveal a secret.
  */
 #include "runtime/call/secret.h"
 
