@@ -1,8 +1,10 @@
-/* account.c - the ends of groups (see account.h).
+/* account.c - records the time and outcome of commands in the statistics, slow log and latency
+ * monitor (see account.h).
  *
- * What runs at every command is inline in the header; here is what runs once a group: the stamp, the statistics, and the rare
- * slow log entry or latency event. After writing one of these the next command gets a stamp of its own, so that the time
- * they take is nobody's. Not its job: to keep the numbers (stats.c, slowlog.c, latency.c).
+ * The code that runs for every command is inline in the header. This file runs once for each group
+ * of commands: it reads the clock, updates the statistics, and rarely adds a slow log entry or
+ * latency event. After such an entry the next command reads the clock again, so that no command is
+ * charged for writing it. stats.c, slowlog.c and latency.c store the numbers.
  */
 #include "runtime/exec/account.h"
 
@@ -21,7 +23,7 @@
 #include "runtime/observe/slowlog.h"
 #include "runtime/server/stats.h"
 
-#define ALONE_BELOW_US 1000 /* a slow log that looks for less has every command timed alone */
+#define ALONE_BELOW_US 1000 /* with a lower slow log threshold, every command is timed alone */
 
 static void
 read_parameters(struct engine *e)
@@ -57,7 +59,8 @@ account_batch(struct engine *e)
     read_parameters(e);
 }
 
-/* Ends the group: its time goes into the statistics and is returned, in ns. waits: its only call has no answer yet. */
+/* Ends the group, adds its time to the statistics, and returns that in ns. `waits`: its only call
+ * has blocked. */
 static uint64_t
 close_group(struct engine *e, bool waits)
 {
@@ -102,7 +105,7 @@ account_rest(struct engine *e)
     e->exec.ticks = 0;
 }
 
-/* Of "$5\r\n", which is said in front of 5 bytes. */
+/* The length of a prefix such as "$5\r ". */
 static size_t
 prefix_bytes(size_t n)
 {
@@ -119,8 +122,8 @@ request_bytes(const struct cmd *c)
     return n;
 }
 
-/* Its keys are looked for anew: those of a transaction's command are not known, and what ran behind a
- * command may have used the room for its own. */
+/* It finds the keys again: those of a queued command are not known, and code that ran after the
+ * command may have reused their array. */
 static APART void
 note_cost(struct engine *e, const struct cmd *c, uint64_t ns, size_t mark)
 {
@@ -156,7 +159,7 @@ account_close(struct engine *e, const struct cmd *c, size_t mark)
         note_cost(e, c, ns, mark);
         x->ticks = 0;
     }
-    if (waits) { /* the rest is told with its answer */
+    if (waits) { /* the rest is recorded with its reply */
         c->session->spent_ns = ns / calls;
         return;
     }
@@ -192,7 +195,7 @@ account_failed(
     const struct buf *b = out->buf;
     stats_error(e, b->data + mark + 1, b->len - mark - 1, row && (row->acl & ACL_SCRIPTING));
     e->exec.errors++;
-    e->exec.alone = true; /* its time is asked for */
+    e->exec.alone = true; /* the request log needs its time */
     e->exec.request.now.notes |= REQUEST_FAILED;
     if (row)
         stats_failed(e, stats_id(row));
@@ -215,10 +218,10 @@ account_inside(struct engine *e, const struct cmd *c, size_t mark, uint64_t ns)
 {
     struct exec_state *x = &e->exec;
     const struct buf *b = c->out->buf;
-    uint32_t notes = x->request.now.notes; /* of what it runs in */
+    uint32_t notes = x->request.now.notes; /* of the outer command */
     x->commands++;
     stats_calls(e, stats_id(c->row), 1, ns, x->histogram);
-    if (x->applies) /* a leader's command: the rest was told there */
+    if (x->applies) /* the primary has recorded the rest */
         return;
     if (b->len > mark && b->data[mark] == '-')
         account_failed(e, c->row, c->out, mark);

@@ -1,6 +1,6 @@
-/* change_events.h - the events of a transaction that the rules of change-stream cover.
+/* change_events.h - collects the events of a transaction that the rules of change-stream cover.
  *
- *     change_events_look        between transactions: takes over the rules
+ *     change_events_look        between transactions: reads the rules
  *     change_events_note        from keyspace_event: adds to a list in private memory
  *     change_events_write       last before the commit: takes the streams' shards, and has
  *                               command/change_stream.c turn the list into entries
@@ -9,8 +9,8 @@
  * Loaders and replicas note nothing: the log brings them the entries.
  *
  * A stream's shard is taken last and out of rank, so the transaction cannot wait for it. A command
- * runs again with that shard. The server's own write fails; expiry and eviction then pass over
- * covered keys until the shard is free (change_events_must_wait).
+ * runs again with that shard. The server's own write fails; expiry and eviction then skip covered
+ * keys until the shard is free (change_events_must_wait).
  *
  * Process: workers, housekeeper. Locks: as each function says. Crash: all of it is private.
  * Fails: tx->want.
@@ -30,8 +30,8 @@ struct change_target {
     uint16_t shard;
     bool was_busy;              /* the last attempt to take its shard failed */
     bool is_there, is_volatile; /* when eviction last sampled its shard */
-    bool is_unusable;           /* it has refused an entry, */
-    bool has_warned;            /* and the log has said so */
+    bool is_unusable;           /* it has refused an entry */
+    bool has_warned;            /* the log has reported that */
 };
 
 /* Sets of streams have bit i for change_events.streams[i]. */
@@ -76,7 +76,7 @@ change_events_are_on(const struct engine *e)
     return __builtin_expect(e->exec.events & EVENTS_STREAMED, 0);
 }
 
-/* change_events_look's own. */
+/* Only for change_events_look. */
 void change_events_read_rules(struct engine *e);
 /* Updates the rules and change_events_are_on. May take CONFIG. A process that holds locks
  * keeps the rules that it has. */
@@ -96,7 +96,7 @@ bool change_events_is_stream(const struct engine *e, unsigned db, const char *ke
 bool change_events_must_wait(
     const struct engine *e, unsigned db, const struct shm_entry_sh *entry, uint32_t classes);
 
-/* Does the transaction under way make its own entries, rather than replay another server's? */
+/* Does the running transaction make its own entries, rather than replay another server's? */
 bool change_events_are_own(const struct engine *e);
 /* Notes the event for the streams that want it, with the detail unless that is NULL. */
 void change_events_note(struct cmd *c, const struct key_ref *key, uint32_t classes,
@@ -111,7 +111,7 @@ void change_events_add_word(struct buf *detail, const char *prefix, const struct
 bool change_events_next(
     const struct engine *e, size_t *at, struct change_event *event, const char **key);
 
-/* change_events_write's own. */
+/* Only for change_events_write. */
 void change_events_write_noted(struct cmd *c, bool restarts);
 /* Writes the entries, and serves the clients that wait for them. With `restarts` a busy shard sets
  * SHM_WANT_SHARDS (exec_tx_need_shard), else SHM_WANT_LOCK. */

@@ -35,7 +35,7 @@ cmd_others_answer(struct cmd *c)
     return false;
 }
 
-/* False: the locks are not to be had in the time that commands have for it, and none is held. */
+/* False: a lock stayed busy for longer than commands may wait, and none is held. */
 static bool
 enter_read(struct cmd *c, const uint16_t *ids, unsigned n)
 {
@@ -106,10 +106,10 @@ cmd_enter_all(struct cmd *c)
 void
 cmd_leave_read(struct cmd *c)
 {
-    if (c->inside) /* the others' locks */
+    if (c->inside) /* the locks are the outer command's */
         return;
     if (c->tx->reading)
         shm_tx_leave_read(c->tx);
-    if (!c->engine->exec.stores) /* its sources stay as they are until the commit */
+    if (!c->engine->exec.stores) /* its sources must stay unchanged until the commit */
         long_read_end(c->engine);
 }

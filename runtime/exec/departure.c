@@ -1,7 +1,8 @@
 /* departure.c - see departure.h.
  *
- * Each worker has a table that it alone adds to. A bit of a word tells whether the key goes: then it
- * counts as this server's only if it is found, which means that the transaction was undone.
+ * Each worker has a table that it alone adds to. The bit GOES says that MIGRATE is deleting the
+ * key. Such a key counts as this server's only if a lookup finds it, which means that the
+ * transaction was undone.
  */
 #include "runtime/exec/departure.h"
 
@@ -17,7 +18,7 @@
 #include "lib/topology/key_rules.h"
 
 #define GOES 1ull
-#define TAKEN 2ull /* so that no position looks like a free place */
+#define TAKEN 2ull /* so that no position looks like a free word */
 #define LEFT 4ull  /* its sender has died */
 
 static struct departure_sh *
@@ -44,9 +45,9 @@ departure_inherit(struct engine *e)
             atomic_fetch_or(&t->key[i], LEFT);
 }
 
-/* Only places before `used` are taken. */
+/* Lowers `used` past the free words at the end. */
 static void
-trim(struct departure_sh *t)
+trim_table(struct departure_sh *t)
 {
     unsigned used = atomic_load(&t->used);
     while (used > 0 && atomic_load(&t->key[used - 1]) == 0)
@@ -54,9 +55,10 @@ trim(struct departure_sh *t)
     atomic_store(&t->used, used);
 }
 
-/* Has the other server read all that dead owners of this table have sent? Their connections are its owner's. */
+/* Has the other server read all that dead owners of this table have sent? Only the table's present
+ * owner has their connections. */
 static bool
-is_read(const struct engine *e, struct departure_sh *t, bool late)
+has_peer_read_all(const struct engine *e, struct departure_sh *t, bool late)
 {
     if (t == table_of(e->control, e->slot) && atomic_load(&t->unread) &&
         remote_inherited_ended(late))
@@ -72,7 +74,7 @@ departure_doubt(const struct engine *e, uint64_t position)
 }
 
 static void
-forget_left(const struct engine *e, struct departure_sh *t)
+forget_abandoned(const struct engine *e, struct departure_sh *t)
 {
     for (unsigned i = 0; i < DEPARTURE_MAX; i++) {
         const uint64_t key = atomic_load(&t->key[i]);
@@ -81,8 +83,8 @@ forget_left(const struct engine *e, struct departure_sh *t)
         departure_doubt(e, key);
         atomic_store(&t->key[i], 0);
     }
-    is_read(e, t, true);
-    trim(t);
+    has_peer_read_all(e, t, true);
+    trim_table(t);
 }
 
 void
@@ -93,16 +95,16 @@ departure_look(struct engine *e)
     if (left > 0)
         atomic_store(&t->left, left - 1);
     if (left == 1)
-        forget_left(e, t);
-    is_read(e, t, false);
-    trim(t);
+        forget_abandoned(e, t);
+    has_peer_read_all(e, t, false);
+    trim_table(t);
 }
 
 void
 departure_close(struct engine *e)
 {
     if (e->slot < e->control->workers)
-        forget_left(e, table_of(e->control, e->slot));
+        forget_abandoned(e, table_of(e->control, e->slot));
 }
 
 static uint64_t
@@ -112,12 +114,12 @@ word_of(uint64_t position)
 }
 
 static bool
-is_of(uint64_t key, uint64_t position)
+has_position(uint64_t key, uint64_t position)
 {
     return (key & ~(GOES | LEFT)) == word_of(position);
 }
 
-/* Whoever sends it. NULL: nobody does, but perhaps in this place. *t: in whose table it is. */
+/* Finds the key's word in any worker's table *t, except the word `but`. NULL: there is none. */
 static _Atomic uint64_t *
 find_other(
     const struct engine *e, uint64_t position, const _Atomic uint64_t *but, struct departure_sh **t)
@@ -126,14 +128,14 @@ find_other(
         *t = table_of(e->control, w);
         unsigned used = atomic_load(&(*t)->used);
         for (unsigned i = 0; i < used && i < DEPARTURE_MAX; i++)
-            if (is_of(atomic_load(&(*t)->key[i]), position) && &(*t)->key[i] != but)
+            if (has_position(atomic_load(&(*t)->key[i]), position) && &(*t)->key[i] != but)
                 return &(*t)->key[i];
     }
     return NULL;
 }
 
 static _Atomic uint64_t *
-find(const struct engine *e, uint64_t position)
+find_departure(const struct engine *e, uint64_t position)
 {
     struct departure_sh *t;
     return find_other(e, position, NULL, &t);
@@ -151,7 +153,7 @@ departure_is_left(const struct engine *e, uint64_t position)
 }
 
 static _Atomic uint64_t *
-free_place(struct departure_sh *t)
+free_word(struct departure_sh *t)
 {
     unsigned i = 0, used = atomic_load(&t->used);
     while (i < used && atomic_load(&t->key[i]) != 0)
@@ -168,17 +170,17 @@ departure_begin(const struct engine *e, uint64_t position)
 {
     struct departure_sh *own = table_of(e->control, e->slot), *t;
     _Atomic uint64_t *key = find_other(e, position, NULL, &t), *before;
-    if (!key_may_migrate(key && !((atomic_load(key) & LEFT) && is_read(e, t, false))))
+    if (!key_may_migrate(key && !((atomic_load(key) & LEFT) && has_peer_read_all(e, t, false))))
         return false;
     if (!key || t != own)
-        key = free_place(own);
+        key = free_word(own);
     if (!key)
         return false;
     atomic_store(key, word_of(position));
     SHM_POINT();
     while ((before = find_other(e, position, key, &t))) {
-        uint64_t was = atomic_load(before); /* its owner forgets it now, perhaps */
-        if (is_of(was, position))
+        uint64_t was = atomic_load(before); /* its owner may be forgetting it right now */
+        if (has_position(was, position))
             atomic_compare_exchange_strong(before, &was, 0);
     }
     return true;
@@ -198,7 +200,7 @@ departure_leave(const struct engine *e, uint64_t position)
 void
 departure_goes(const struct engine *e, uint64_t position)
 {
-    _Atomic uint64_t *key = find(e, position);
+    _Atomic uint64_t *key = find_departure(e, position);
     if (key)
         atomic_store(key, word_of(position) | GOES);
     SHM_POINT();
@@ -210,13 +212,13 @@ departure_end(const struct engine *e, uint64_t position)
     struct departure_sh *t = table_of(e->control, e->slot);
     unsigned used = atomic_load(&t->used);
     for (unsigned i = 0; i < used; i++)
-        if (is_of(atomic_load(&t->key[i]), position))
+        if (has_position(atomic_load(&t->key[i]), position))
             atomic_store(&t->key[i], 0);
-    trim(t);
+    trim_table(t);
 }
 
 static _Atomic int64_t *
-back_of(const struct engine *e, uint64_t position)
+return_time_of(const struct engine *e, uint64_t position)
 {
     struct departure_back_sh *back = part_shared(e->control, PART_migrate);
     return &back->ms[position % DEPARTURE_PLACES];
@@ -225,7 +227,7 @@ back_of(const struct engine *e, uint64_t position)
 void
 departure_returns(const struct engine *e, uint64_t position)
 {
-    _Atomic int64_t *back = back_of(e, position);
+    _Atomic int64_t *back = return_time_of(e, position);
     int64_t now = clock_ms(), last = atomic_load(back);
     while (last < now && !atomic_compare_exchange_weak(back, &last, now))
         ;
@@ -234,14 +236,14 @@ departure_returns(const struct engine *e, uint64_t position)
 bool
 departure_has_returned(const struct engine *e, uint64_t position)
 {
-    int64_t last = atomic_load(back_of(e, position));
+    int64_t last = atomic_load(return_time_of(e, position));
     return last != 0 && clock_ms() - last < DEPARTURE_BACK_MS;
 }
 
 bool
 departure_has(const struct engine *e, uint64_t position)
 {
-    return find(e, position) != NULL;
+    return find_departure(e, position) != NULL;
 }
 
 bool
@@ -284,7 +286,7 @@ departure_count(const struct engine *e, unsigned slot)
 bool
 departure_is_here(const struct engine *e, uint64_t position, bool there)
 {
-    _Atomic uint64_t *key = find(e, position);
+    _Atomic uint64_t *key = find_departure(e, position);
     if (!key)
         return there;
     if (there && (atomic_load(key) & GOES))

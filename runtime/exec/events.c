@@ -1,4 +1,4 @@
-/* events.c - messages about what happens to keys (see events.h). */
+/* events.c - see events.h. */
 #include "runtime/exec/events.h"
 
 #include <stdio.h>
@@ -14,7 +14,7 @@
 #define CHANNEL_HEAD_MAX 32
 #define CHANNEL_KEPT 4096u
 
-/* ---- telling ----------------------------------------------------------------------------------- */
+/* ---- publishing ------------------------------------------------------------------------------ */
 
 void
 events_look(struct engine *e)
@@ -30,9 +30,9 @@ events_look(struct engine *e)
         e->exec.events |= EVENTS_TRACKED;
 }
 
-/* One message, if anybody listens. */
+/* Posts one message, if the channel has subscribers. */
 static void
-tell(
+post_event(
     struct engine *e, const char *head, const char *name, size_t nlen, const char *text, size_t len)
 {
     struct buf *b = &e->event_channel;
@@ -49,15 +49,15 @@ void
 events_tell(struct engine *e, unsigned db, const char *key, size_t klen, const char *event)
 {
     char head[CHANNEL_HEAD_MAX];
-    /* The change, then the look at who listens; who begins to listen tells the region, then looks at
-     * the key. Pairs with the lock that channels_tell is called under. */
+    /* A writer changes the key and then checks for subscribers; a subscriber registers in the
+     * region and then reads the key. Pairs with the lock that channels_tell is called under. */
     atomic_thread_fence(memory_order_seq_cst);
     if (e->exec.events & EVENTS_BY_KEY) {
         snprintf(head, sizeof head, "__keyspace@%u__:", db);
-        tell(e, head, key, klen, event, strlen(event));
+        post_event(e, head, key, klen, event, strlen(event));
     }
     if (e->exec.events & EVENTS_BY_EVENT) {
         snprintf(head, sizeof head, "__keyevent@%u__:", db);
-        tell(e, head, event, strlen(event), key, klen);
+        post_event(e, head, event, strlen(event), key, klen);
     }
 }

@@ -1,16 +1,17 @@
-/* events.h - keyspace notifications: what happens to keys, told as messages.
+/* events.h - publishes keyspace notifications.
  *
- * With notify-keyspace-events each event of a class that is asked for is published twice, or once:
+ * With notify-keyspace-events, each event of an enabled class is published on one or both of these
+ * channels:
  *
  *     K   channel __keyspace@<db>__:<key>     message: the event's name
  *     E   channel __keyevent@<db>__:<event>   message: the key
  *
- * keyspace_changed (keyspace.h) is where they come from. They are posted in the command's own
- * transaction (publish.h), in the order in which things happened, so they are sent if and only if it
- * commits. What a reading command does not find is told right behind it (late.h).
+ * keyspace_changed (keyspace.h) creates the events. They are posted in the command's own
+ * transaction (publish.h), in the order in which things happened, so they are sent if and only if
+ * it commits. A reading command's misses are published right after it (late.h).
  *
- * While nothing is asked for, an event costs one look at a private word (exec_state.h: events),
- * which follows the parameter batch by batch.
+ * While no class is enabled, an event costs one load of a private word (exec_state.events), which
+ * each batch updates from the parameter.
  *
  * Process: workers, housekeeper. Locks: those of publish.h. Crash: as the transaction.
  */
@@ -25,9 +26,9 @@
 
 struct engine;
 
-/* Takes over what is asked for now. */
+/* Updates exec_state.events from the parameters. */
 void events_look(struct engine *e);
-/* Tells an event of a class that is asked for, in the transaction that is under way. */
+/* Publishes an event of an enabled class, in the running transaction. */
 void events_tell(struct engine *e, unsigned db, const char *key, size_t klen, const char *event);
 
 #endif

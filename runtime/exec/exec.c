@@ -1,8 +1,8 @@
-/* exec.c - from a parsed request to its reply (contract in exec.h).
+/* exec.c - takes a parsed request through its steps to the reply (see exec.h).
  *
- * The steps are pieces of their own: what was looked up ahead (exec_ahead.h), whether the request
- * may run (exec_refuse.h), its keys (exec_keys.h), and the way it is run (exec_way.h). Here they
- * follow each other, for a client's request with what it costs told, for a log's command without.
+ * Each step is a module: prefetching (exec_ahead.h), the checks (exec_refuse.h), finding the keys
+ * (exec_keys.h), and locking and running (exec_way.h). This file calls them in order. It records
+ * statistics for a client's request, but not for a replayed command.
  *
  * Process: workers, loaders. Locks: holds none before and after.
  */
@@ -32,7 +32,7 @@
 #include "runtime/watch/cached.h"
 
 static APART enum exec_result
-run_unusual(struct cmd *c)
+run_tracked_or_moving(struct cmd *c)
 {
     struct session *s = c->session;
     if (s->flags & SESSION_TRACKING)
@@ -45,12 +45,12 @@ run_unusual(struct cmd *c)
 }
 
 static enum exec_result
-run(struct cmd *c)
+find_keys_and_run(struct cmd *c)
 {
     c->tx->urgent = !(c->row->flags & CMD_DENYOOM);
     if (exec_find_keys(c, c->ahead ? c->ahead->position : 0)) {
         if (__builtin_expect(c->session->flags & (SESSION_TRACKING | SESSION_OPEN_SLOT), 0))
-            return run_unusual(c);
+            return run_tracked_or_moving(c);
         return exec_way(c);
     }
     refusals_count(c->engine->region, REFUSAL_PROCESS);
@@ -58,15 +58,15 @@ run(struct cmd *c)
     return EXEC_DONE;
 }
 
-/* Does it touch no data? Not EXEC by itself, but what it runs: redis-sentinel changes roles in a
- * transaction, whose reply must not wait for followers that come only after it. */
+/* Is it an EXEC whose commands touch no data? redis-sentinel changes roles in a transaction, whose
+ * reply must not wait for replicas that connect only after it. */
 static APART bool
 only_administers(const struct session *s, const struct command_row *row)
 {
     return row->in_multi == IN_MULTI_EXEC && s->multi && !multi_has_data(s->multi);
 }
 
-/* Not only keys: DBSIZE, EXEC, scripts. */
+/* DBSIZE, EXEC and scripts read data without naming keys. */
 static APART bool
 looks_at_data(const struct cmd *c)
 {
@@ -91,10 +91,11 @@ exec_note_ticket(const struct cmd *c)
     s->written = ticket > s->written ? ticket : s->written;
 }
 
-/* The reply is to wait until others have what it tells. If the client has gone by then, what was taken for it
- * goes back (worker/hold.c), unless it is one of several replies. */
+/* Makes the reply wait until the disk or the replicas have what it shows. If the client has gone by
+ * then, the worker puts back what the command popped (worker/hold.c), unless other replies were
+ * pending too. */
 static APART void
-note_reply(const struct cmd *c, size_t mark)
+delay_reply(const struct cmd *c, size_t mark)
 {
     struct session *s = c->session;
     exec_note_ticket(c);
@@ -103,10 +104,10 @@ note_reply(const struct cmd *c, size_t mark)
     s->popped_db = s->db;
 }
 
-/* The command has run, and must run again. Its transaction tells why, unless the code that held it
- * knew more. */
+/* Names the wait event of a command that must run again. It follows from tx->want, unless other
+ * code has named one. */
 static APART void
-name_wait(struct engine *e)
+name_wait_event(struct engine *e)
 {
     static const unsigned char event_of[] = {[SHM_WANT_POOL] = WAIT_ALLOCATION,
         [SHM_WANT_RING] = WAIT_LOG,
@@ -130,21 +131,21 @@ run_request(struct engine *e, struct session *s, int argc, const struct resp_arg
     enum exec_result result;
     if (!exec_is_as_passed(x, row, s, argc, ahead) &&
         !exec_may_run(e, s, &row, argc, argv, out, &result)) {
-        conn_mark.changed = true; /* it may have ended MULTI, or have run beside a script */
+        conn_mark.changed = true; /* it may have ended MULTI, or have run during a script */
         return result;
     }
     struct cmd c = cmd_of(e, s, row, argc, argv, out);
     c.ahead = ahead ? &ahead->key : NULL;
     bool notes = __builtin_expect(x->notes_tickets, 0) && !only_administers(s, row);
     account_begin(e, row);
-    /* if it kills the process, its name is known */
+    /* the crash report names the command */
     atomic_store_explicit(e->doing, row->name, memory_order_relaxed);
-    result = run(&c);
+    result = find_keys_and_run(&c);
     atomic_store_explicit(e->doing, NULL, memory_order_relaxed);
     if (buf_failed(out->buf))
         return EXEC_CLOSE;
     if (result == EXEC_AGAIN) {
-        name_wait(e);
+        name_wait_event(e);
         admin_log_drop(e);
         account_rest(e); /* the wait is not the command's time */
         return result;
@@ -156,7 +157,7 @@ run_request(struct engine *e, struct session *s, int argc, const struct resp_arg
     if (__builtin_expect(s->flags & SESSION_CACHING, 0))
         cached_noted(&c);
     if (__builtin_expect(notes, 0))
-        note_reply(&c, mark);
+        delay_reply(&c, mark);
     account_end(e, &c, mark, ahead && ahead->alike);
     if (__builtin_expect(admin_log_wants(&c), 0))
         admin_log(&c, mark);
@@ -167,7 +168,7 @@ run_request(struct engine *e, struct session *s, int argc, const struct resp_arg
     return result;
 }
 
-/* The session keeps something for a request that runs again. That goes when the request has ended. */
+/* Frees what the session has kept between the tries of a request, once the request has ended. */
 static void
 end_try(struct engine *e, struct session *s, enum exec_result result)
 {
@@ -211,7 +212,8 @@ exec_replay_open(struct cmd *c, struct engine *e, struct session *s, int argc,
 {
     const struct exec_ahead *ahead = exec_ahead_noted(&e->exec, argv);
     const struct command_row *row = ahead ? ahead->row : command_find(argv[0].data, argv[0].len);
-    if (!row) /* what the server wrote on its own account has the usual name, whatever clients call it */
+    /* the server logs its own writes under the original name, even if the command is renamed */
+    if (!row)
         row = replay_find_row(argv[0].data, argv[0].len);
     if (row && row->subs && argc > 1)
         row = command_find_sub(row, argv[1].data, argv[1].len);
@@ -247,7 +249,7 @@ exec_replay(struct cmd *c)
         : exec_way(c);
     if (c->session->short_ns && result != EXEC_AGAIN)
         room_command_end(c->engine, c->session);
-    /* a leader's stream keeps its ticket for the next command (applier_yield) */
+    /* a primary's stream keeps its ticket for the next command (applier_yield) */
     if (c->session->ticket && !(result == EXEC_DONE && c->engine->exec.note))
         long_queue_end_try(c->engine, c->session, result == EXEC_AGAIN);
     return result;

@@ -19,10 +19,10 @@
 
 enum exec_result {
     EXEC_DONE, /* one reply was written (or none: CLIENT REPLY OFF) */
-    /* Nothing happened, no reply: memory must be committed, the log read, or a lock be free first;
-     * run it again later. exec_run names the reason in exec_state.wait (wait_event.h). */
+    /* Nothing happened, and there is no reply: the request must wait for memory, the log or a lock,
+     * so run it again later. exec_run names the reason in exec_state.wait (wait_event.h). */
     EXEC_AGAIN,
-    /* The connection must be closed; what is in the buffer before out's failure may be sent. */
+    /* The connection must be closed. The caller may send what the buffer had before it failed. */
     EXEC_CLOSE,
 };
 
@@ -31,11 +31,12 @@ enum exec_result exec_run(struct engine *e, struct session *s, int argc,
     const struct resp_arg *argv, struct resp_out *out);
 
 struct cmd;
-/* The client's replies wait until the disk, and the other servers that must confirm writes, have what the
- * command has written or seen: of a command without keys (c->nkeys), all that anybody has written. */
+/* Makes the client's replies wait until the disk, and the replicas that must acknowledge writes,
+ * have what the command has written or seen. For a command without keys (c->nkeys) that is all that
+ * any client has written. */
 void exec_note_ticket(const struct cmd *c);
 
-/* ---- commands of an append-only file, run again (behind the gate, by a loader) ---- */
+/* ---- replay of an append-only file, by a loader while the gate is closed --------------------- */
 
 enum exec_replay {
     EXEC_REPLAY_READY,
@@ -47,8 +48,8 @@ enum exec_replay {
  * run. c->keys is valid until the next request of this engine. */
 enum exec_replay exec_replay_open(struct cmd *c, struct engine *e, struct session *s, int argc,
     const struct resp_arg *argv, struct resp_out *out);
-/* Runs it: no permissions, limits, pauses; no statistics, slow log or MONITOR. DONE: it has
- * replied, maybe with an error. */
+/* Runs it without checks of permissions, limits or pauses, and without statistics, slow log or
+ * MONITOR. EXEC_DONE: it has replied, maybe with an error. */
 enum exec_result exec_replay(struct cmd *c);
 
 #endif

@@ -1,4 +1,4 @@
-/* exec_ahead.c - a batch of requests looked up before the first is run (contract in exec_ahead.h).
+/* exec_ahead.c - see exec_ahead.h.
  */
 #include "runtime/exec/exec_ahead.h"
 
@@ -40,8 +40,8 @@ exec_ahead_begin(struct engine *e)
     account_batch(e);
 }
 
-/* Most requests of a batch are for the command of the one before; `alike`: the parser has seen that
- * already. */
+/* Most requests of a batch have the same command as the previous one. `alike`: the parser has found
+ * that already. */
 static const struct command_row *
 row_ahead(
     const struct exec_state *x, const struct exec_ahead *a, const struct resp_arg *name, bool alike)
@@ -53,7 +53,8 @@ row_ahead(
     return command_find(name->data, name->len);
 }
 
-/* The argument that is the first key, in whatever request; 0: none is sure to be. */
+/* Returns the argument that is the first key in every request of the row; 0: there is no such
+ * argument. */
 static int
 key_ahead(const struct command_row *row)
 {
@@ -85,12 +86,13 @@ exec_ahead_add(struct engine *e, const struct session *s, const struct resp_requ
         }
         a->member = req->argc > a->row->member ? a->row->member : 0;
         x->ahead_members |= a->member > 0;
-        a->key.inserts = e->tx.bare; /* what is loaded is mostly new */
+        a->key.inserts = e->tx.bare; /* most loaded keys are new */
         shm_ahead_begin(&t, position, &a->key);
     }
 }
 
-/* Where the members of a large value hang; NULL: the key has none, or somebody changes its shard. */
+/* Returns the root of a large value's members. NULL: the key has none, or a writer is changing its
+ * shard. */
 static struct type_root_sh *
 members_ahead(const struct shm_region *r, const struct exec_ahead *a)
 {
@@ -103,7 +105,7 @@ members_ahead(const struct shm_region *r, const struct exec_ahead *a)
     return shm_ahead_stands(r, &a->key) ? shm_at(r, root) : NULL;
 }
 
-/* The same as for keys one level below: the members of large hashes, sets and sorted sets. */
+/* Prefetches the members of large hashes, sets and sorted sets in the same way as keys. */
 static APART void
 prefetch_members(struct engine *e)
 {
@@ -134,7 +136,7 @@ exec_ahead_prefetch(struct engine *e)
 {
     struct exec_state *x = &e->exec;
     if (x->ahead_count < 2)
-        return;                     /* nothing to do while it comes */
+        return;                     /* no other lookup could overlap with it */
     for (bool more = true; more;) { /* ends: each step goes one level down */
         more = false;
         for (unsigned i = 0; i < x->ahead_count; i++)

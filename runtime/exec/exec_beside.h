@@ -1,9 +1,10 @@
-/* exec_beside.h - the few requests that are answered while a script of the same process runs for long.
+/* exec_beside.h - runs the few requests that a worker answers while one of its scripts is busy.
  *
- * The process has one transaction, and the script is in the midst of it. So only commands that do
- * without one run beside it: of those that redis-server allows then, WATCH comes again when the script
- * has ended (CMD_IN_TX), and so does RESET of a client in MONITOR. They are in no statistics, slow log or MONITOR,
- * whose locks are not for that moment; everything else was refused (exec_refuse.h), which is counted.
+ * The process has one transaction, and the script is using it. So only commands that need none can
+ * run. Of those that redis-server allows then, WATCH waits until the script has ended (CMD_IN_TX),
+ * and so does RESET of a client in MONITOR. They appear in no statistics, slow log or MONITOR,
+ * whose locks may not be taken now. All other requests are refused (exec_refuse.h), and that is
+ * counted.
  *
  * Process: workers. Locks: the script's are held. Crash: nothing of the region is changed.
  */
@@ -13,7 +14,7 @@
 #include "runtime/exec/exec.h"
 #include "runtime/server/check.h"
 
-/* Runs a request against which nothing speaks. */
+/* Runs a request that has passed all checks. */
 enum exec_result exec_beside(const struct check_request *q);
 
 #endif

@@ -1,4 +1,4 @@
-/* exec_block.c - several commands in one transaction (see exec_block.h). */
+/* exec_block.c - see exec_block.h. */
 #include "runtime/exec/exec_block.h"
 
 #include "lib/base/apart.h"
@@ -16,7 +16,7 @@ void
 exec_block_init(struct exec_block *b, struct cmd *outer)
 {
     *b = (struct exec_block){.outer = outer};
-    outer->effect_given = true; /* the others give theirs */
+    outer->effect_given = true; /* the inner commands give their own effects */
     outer->runs_others = true;
     outer->engine->exec.blocks += !outer->inside;
 }
@@ -28,7 +28,7 @@ exec_block_expect_next(struct exec_block *b, struct cmd *c)
     if (!exec_find_keys(c, 0))
         return false;
     exec_add_shards(c, b->shards);
-    if (c->nkeys == 0 && (c->row->flags & (CMD_WRITE | CMD_READONLY))) /* it may look everywhere */
+    if (c->nkeys == 0 && (c->row->flags & (CMD_WRITE | CMD_READONLY))) /* it may use any shard */
         for (unsigned i = 0; i < c->engine->region->nshards; i++)
             b->shards[i / 64] |= 1ull << (i % 64);
     return true;
@@ -41,7 +41,7 @@ exec_block_expect(
     return exec_block_expect_next(b, &(struct cmd){.row = row, .argc = argc, .argv = argv});
 }
 
-/* False: the block needs a transaction, or cannot go on (tx->want). */
+/* False: the block needs a transaction, or cannot continue (tx->want). */
 static bool
 enter_with_marks(struct cmd *outer, const uint16_t *ids, unsigned n)
 {
@@ -70,8 +70,9 @@ exec_block_enter(struct exec_block *b)
     return e->tx.want == SHM_WANT_NOTHING;
 }
 
-/* Runs c, if it is a long command that makes a value of others: the block gets its transaction when
- * that value is whole (stored.h). False: c is no such command, and has not run. */
+/* Runs c if it is a long command that builds a value from other keys. The block begins its
+ * transaction when that value is complete (stored.h). False: c is no such command, and has not
+ * run. */
 static bool
 run_apart(struct cmd *c)
 {
@@ -102,13 +103,15 @@ run_locked(struct exec_block *b, struct cmd *c)
         c->row->run(c);
 }
 
-/* The block began with marks. Others have the locks in between, until its first change. */
+/* Runs c in a block that began with marks, and releases its locks between steps until its first
+ * change. */
 static APART void
 run_marked(struct exec_block *b, struct cmd *c)
 {
     const struct shm_tx *tx = c->tx;
     shm_region_rest(tx->region);
-    if (!long_read_covers(c)) { /* others may have changed such a key since the block's clock */
+    /* another client may have changed such a key since the block read its clock */
+    if (!long_read_covers(c)) {
         long_read_retry_locked(c);
         return;
     }
@@ -123,8 +126,8 @@ run_marked(struct exec_block *b, struct cmd *c)
         long_read_retry_locked(c);
 }
 
-/* The command may use the memory of what earlier ones have made and deleted again. What the last
- * one deletes is left to the commit and the housekeeper. */
+/* The command may use the memory of what earlier ones have made and deleted again. The commit and
+ * the housekeeper free what the last one deletes. */
 static inline void
 run_recycling(struct exec_block *b, struct cmd *c)
 {
@@ -153,7 +156,7 @@ exec_block_run(struct exec_block *b, struct cmd *c)
     c->inside = true;
     if (c->session->flags & SESSION_TRACKING) {
         cached_note_declared(c, b->outer);
-        c->nkeys = 0; /* the outer command's keys have overwritten them */
+        c->nkeys = 0; /* the outer command's keys have overwritten c's */
     }
     if (c->nkeys == 0 && !exec_find_keys(c, 0)) {
         tx->want = SHM_WANT_HEAP;

@@ -1,6 +1,7 @@
-/* exec_cluster.h - what commands, expiry and eviction ask the cluster, which is a layer above.
+/* exec_cluster.h - the callbacks through which commands, expiry and eviction query the cluster
+ * code, which is a higher layer.
  *
- * Process: any. Locks: as told.
+ * Process: any. Locks: as each function says.
  */
 #ifndef KVSTASH_EXEC_EXEC_CLUSTER_H
 #define KVSTASH_EXEC_EXEC_CLUSTER_H
@@ -11,20 +12,21 @@ struct cmd;
 struct session;
 
 struct exec_cluster {
-    /* Under the locks of the command's keys, or of all that EXEC will run: are they here? False: an
-     * error was replied, or the transaction wants the command to run again. */
+    /* Are the command's keys on this node? Needs their locks; for EXEC those of all queued
+     * commands. False: an error was replied, or the transaction wants the command to run again. */
     bool (*has_keys)(struct cmd *c);
-    /* Under the locks, too: why may a script not call the command? NULL: it may. *slot is that of
-     * the script's other keys, -1: there are none yet; NULL: they need not have the same. */
+    /* Returns why a script may not call the command. Needs the locks too. NULL: it may. *slot is
+     * the slot of the script's other keys, or -1 if there are none yet; pass NULL if they may have
+     * different slots. */
     const char *(*refuses_call)(struct cmd *c, int *slot);
-    /* Does another node serve the position's slot? A key there is on its way here, or was left
-     * behind: clients do not see it, and this node neither expires nor evicts it. Needs no lock. */
+    /* Does another node serve the position's slot? A key there is moving here, or was left behind:
+     * clients do not see it, and this node neither expires nor evicts it. Needs no lock. */
     bool (*is_elsewhere)(const struct engine *e, uint64_t position);
     /* The same for a replica too, whose keys are never `elsewhere`. */
     bool (*is_of_other_shard)(const struct engine *e, uint64_t position);
     /* Does the position's slot move key by key, so that each of two nodes has some keys? Needs no lock. */
     bool (*is_split)(const struct engine *e, uint64_t position);
-    /* Writes the error that sends the client to the node that has a key which has just left. */
+    /* Writes the error that redirects the client to the node to which a key has just moved. */
     void (*redirect)(
         struct engine *e, const struct session *s, uint64_t position, char *error, size_t room);
     /* How many keys of other nodes are here, and how many in one shard? */

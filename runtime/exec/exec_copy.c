@@ -1,4 +1,4 @@
-/* exec_copy.c - private copies of a command's entries (contract in exec_copy.h). */
+/* exec_copy.c - see exec_copy.h. */
 #include "runtime/exec/exec_copy.h"
 
 #include <string.h>
@@ -9,7 +9,7 @@
 #include "shm/index/shm_read.h"
 #include "runtime/value/type_value.h"
 
-/* Room for the copy of one key's entry, of so many bytes. */
+/* Copies the entry of key number k into `room`, which has `bytes` bytes. */
 static enum shm_read_result
 copy_entry(struct cmd *c, unsigned k, void *room, size_t bytes, const struct shm_ahead *ahead)
 {
@@ -51,9 +51,10 @@ copy_one(struct cmd *c)
 
 /* ---- several keys --------------------------------------------------------------------------- */
 
-/* Brings all keys' entries into the cache: while one look-up waits for memory, the others proceed. */
+/* Brings all keys' entries into the cache: while one lookup waits for memory, the others
+ * proceed. */
 static void
-look_ahead(struct cmd *c, struct shm_ahead ahead[ENGINE_COPIES_MAX])
+prefetch_entries(struct cmd *c, struct shm_ahead ahead[ENGINE_COPIES_MAX])
 {
     struct shm_region *r = c->engine->region;
     for (unsigned k = 0; k < c->nkeys; k++) {
@@ -64,7 +65,8 @@ look_ahead(struct cmd *c, struct shm_ahead ahead[ENGINE_COPIES_MAX])
     shm_ahead_all(r, ahead, c->nkeys);
 }
 
-/* One copy behind the other, each aligned. False: one needs the lock, or there is no room left. */
+/* Stores the copies one after the other, each aligned. False: one needs the lock, or there is no
+ * room left. */
 static bool
 copy_all(struct cmd *c, const struct shm_ahead ahead[ENGINE_COPIES_MAX])
 {
@@ -88,9 +90,9 @@ copy_all(struct cmd *c, const struct shm_ahead ahead[ENGINE_COPIES_MAX])
     return true;
 }
 
-/* The sequences of the keys' shards. */
+/* Reads the sequences of the keys' shards. */
 static void
-see(const struct cmd *c, uint64_t seen[ENGINE_COPIES_MAX])
+read_sequences(const struct cmd *c, uint64_t seen[ENGINE_COPIES_MAX])
 {
     for (unsigned k = 0; k < c->nkeys; k++)
         seen[k] = atomic_load_explicit(
@@ -104,12 +106,13 @@ copy_several(struct cmd *c)
     uint64_t before[ENGINE_COPIES_MAX], behind[ENGINE_COPIES_MAX];
     if (c->nkeys > ENGINE_COPIES_MAX)
         return false;
-    see(c, before);
-    look_ahead(c, ahead);
+    read_sequences(c, before);
+    prefetch_entries(c, ahead);
     if (!copy_all(c, ahead))
         return false;
-    atomic_thread_fence(memory_order_acquire); /* the copies, before the second look */
-    see(c, behind);
+    /* orders the copies before the second read of the sequences */
+    atomic_thread_fence(memory_order_acquire);
+    read_sequences(c, behind);
     /* None was odd: such a shard's entries would not have been copied. */
     if (memcmp(before, behind, c->nkeys * sizeof *before) != 0)
         return false;

@@ -1,11 +1,11 @@
-/* exec_keys.c - which arguments are keys, and in which shards they lie (see exec_keys.h). */
+/* exec_keys.c - see exec_keys.h. */
 #include "runtime/exec/exec_keys.h"
 
 #include <stdlib.h>
 
 #include "runtime/call/command_keys.h"
 
-/* Room for n keys; false: no private memory. */
+/* Makes room for n keys. False: no private memory. */
 static bool
 reserve_keys(struct exec_state *x, unsigned n)
 {
@@ -25,7 +25,7 @@ exec_keys_enter(struct exec_state *x)
     struct exec_keys outer = {x->keys, x->keys_cap};
     x->keys = x->inner_keys;
     x->keys_cap = x->inner_keys_cap;
-    x->inner_keys = NULL; /* of those inside the inner ones */
+    x->inner_keys = NULL; /* for commands that nest deeper still */
     x->inner_keys_cap = 0;
     return outer;
 }
@@ -40,7 +40,7 @@ exec_keys_leave(struct exec_state *x, struct exec_keys outer)
     x->keys_cap = outer.cap;
 }
 
-/* Key number n is argument arg; its position, 0 if not yet known. */
+/* Sets key number n to argument `arg`. `position` is 0 if it is not known yet. */
 static void
 set_key(struct cmd *c, unsigned n, int arg, uint64_t position)
 {
@@ -52,7 +52,7 @@ set_key(struct cmd *c, unsigned n, int arg, uint64_t position)
     k->shard = (uint16_t)shm_region_shard(c->engine->region, k->position);
 }
 
-/* Keys that only the specifications can find. */
+/* Finds keys that only the specifications can find. */
 static bool
 find_movable_keys(struct cmd *c, uint64_t ahead)
 {

@@ -36,15 +36,15 @@ bytes_of(int argc, const struct resp_arg *argv)
     return bytes;
 }
 
-/* MOVE takes no memory of the server, but of the database that gets the key. */
+/* MOVE needs no more memory in all, but it does in the target database. */
 static bool
 fills_database(const struct command_row *row)
 {
     return (row->flags & CMD_DENYOOM) || row->databases == DATABASE_ARGS_MOVES;
 }
 
-/* Makes room in the database in which r stores. True: there is none, as was replied. Scripts are
- * asked when they write (exec_refuses_database). */
+/* Makes room in the database that r writes to. True: there is none, and it has replied the error.
+ * Scripts are checked when they write (exec_refuses_database). */
 static bool
 lacks_room(const struct check_request *q, const struct command_request *r)
 {
@@ -78,7 +78,7 @@ lacks_room_for_multi(const struct check_request *q)
     return false;
 }
 
-/* May set session->room.waits, and then the request comes again. */
+/* May set session->room.waits, and then the request runs again. */
 bool
 check_database(const struct check_request *q)
 {
@@ -106,9 +106,9 @@ exec_refuses_database(struct engine *e, const struct command_request *r, char *t
     return true;
 }
 
-/* What MULTI queues takes some memory; before Redis 7.2 that was reason enough to refuse it, whatever
- * it is. Scripts are not refused: they are told. May
- * set session->room.waits, and then the request comes again. */
+/* A queued command takes memory, so before Redis 7.2 any command in MULTI was refused. A script is
+ * not refused here; exec.no_room makes its writes fail. May set session->room.waits, and then the
+ * request runs again. */
 bool
 check_memory(const struct check_request *q)
 {
@@ -158,7 +158,7 @@ check_log(const struct check_request *q)
     return true;
 }
 
-/* Administrators' commands go on, so that sentinels and replicas can do their work. EXEC has the
+/* Administrative commands still run, so that sentinels and replicas can do their work. EXEC has the
  * flags of the commands that it will run. */
 static bool
 needs_data(const struct check_request *q)
@@ -178,8 +178,9 @@ check_restore(const struct check_request *q)
     return true;
 }
 
-/* The tool that another one has replaced stays out after the switch too. In a cluster, the check
- * `slot` refuses its keys. Administrators' writes go on: an agent defines search indexes so. */
+/* A tool that another one has replaced stays locked out after the switch too. In a cluster, the
+ * check `slot` refuses its keys. Administrative writes still run, because an agent defines search
+ * indexes with them. */
 static bool
 is_kept_out_by_move(const struct engine *e, const struct session *s)
 {
@@ -200,11 +201,11 @@ check_move(const struct check_request *q)
 /* ---- scripts: the same checks as for a command, in Redis's order -------------------------------- */
 
 static const struct command_row called = {
-    .name = "a script's"}; /* no row says more than its flags */
+    .name = "a script's"}; /* the checks need only its flags */
 
-/* b has what a check has replied: the error without its line's end. */
+/* Copies the error that a check has replied into b, without its line ending, and frees b. */
 static bool
-take_text(struct buf *b, char *text, size_t room)
+copy_error_text(struct buf *b, char *text, size_t room)
 {
     if (buf_failed(b))
         snprintf(text, room, "-" EXEC_OOM_TEXT);
@@ -222,13 +223,13 @@ exec_refuses_writes(struct engine *e, char *text, size_t room)
     const struct check_request q = {.engine = e, .row = &called, .flags = CMD_WRITE, .out = &out};
     const struct exec_state *x = &e->exec;
     bool too_few = config_number(e, PARAM_MIN_REPLICAS_TO_WRITE) != 0 && !x->follows;
-    if (x->applies) /* the leader has said that it may */
+    if (x->applies) /* the primary has accepted it */
         return false;
     buf_init(&b);
     return ((x->follows && check_readonly(&q)) || (x->saves_fail && check_saves(&q)) ||
                (x->log_errno && check_log(&q)) || (too_few && check_replicas(&q)) ||
                check_unmanaged(&q)) &&
-        take_text(&b, text, room);
+        copy_error_text(&b, text, room);
 }
 
 bool
@@ -251,5 +252,5 @@ exec_refuses_stale(struct engine *e, char *text, size_t room)
     if (!e->exec.stale || e->exec.applies)
         return false;
     buf_init(&b);
-    return check_masterdown(&q) && take_text(&b, text, room);
+    return check_masterdown(&q) && copy_error_text(&b, text, room);
 }

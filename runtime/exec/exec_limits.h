@@ -1,5 +1,5 @@
-/* exec_limits.h - requests that are refused because memory is short (-OOM) or because files cannot
- * be written (-MISCONF), and what refuses a script's writes. Each refusal is counted (refusals.h).
+/* exec_limits.h - refuses requests, and the writes of scripts, when memory is short (-OOM) or files
+ * cannot be written (-MISCONF). Each refusal is counted (refusals.h).
  *
  * Process: workers. Locks: none.
  */
@@ -13,13 +13,13 @@ struct engine;
 
 /* Does a failed snapshot make this server refuse writes? */
 bool exec_needs_saves(const struct engine *e);
-/* Are writing commands refused, because snapshots or the log fail, this server follows another one,
- * or too few follow it? *text gets the error with its '-', which the caller replies. */
+/* Are writes refused because snapshots or the log fail, the server is a replica, or it has too few
+ * replicas? *text gets the error with its '-', which the caller replies. */
 bool exec_refuses_writes(struct engine *e, char *text, size_t room);
-/* The same for the script that this command runs, which a move keeps from writing too. */
+/* The same for the script that this command runs; `kvstash-cli move` also blocks its writes. */
 struct cmd;
 bool exec_refuses_script_writes(const struct cmd *c, char *text, size_t room);
-/* Likewise commands that read data: the link to the leader is down, and old ones are not served? */
+/* The same for reads: is the link to the primary down, and may stale data not be served? */
 bool exec_refuses_stale(struct engine *e, char *text, size_t room);
 
 struct command_request;

@@ -1,8 +1,8 @@
-/* exec_refuse.c - may a request run now? (contract in exec_refuse.h)
+/* exec_refuse.c - runs the table of checks for a request (see exec_refuse.h).
  *
- * Three answers: it may; it is refused, with the error that Redis gives; it is held back and comes
- * again. What speaks against a request is asked of the subsystems, through the table of checks
- * (server/check.h); here is only whether there is such a command, and what becomes of the request.
+ * The request either runs, is refused with the error that Redis gives, or waits and runs again. The
+ * subsystems decide that through the table (server/check.h). This file only checks that the command
+ * exists, and acts on the result.
  *
  * Process: workers. Locks: none. Fails: error replies.
  */
@@ -32,50 +32,53 @@
 
 #define UNKNOWN_ARGS_MAX 128
 
-/* As much of an argument as a C string shows of it. */
+/* Returns how many bytes of an argument an error shows: up to a NUL, and at most `max`. */
 static int
-shown(const struct resp_arg *a, size_t max)
+shown_length(const struct resp_arg *a, size_t max)
 {
     return (int)strnlen(a->data, a->len < max ? a->len : max);
 }
 
 static void
-unknown_command(struct resp_out *out, int argc, const struct resp_arg *argv)
+reply_unknown_command(struct resp_out *out, int argc, const struct resp_arg *argv)
 {
     char args[UNKNOWN_ARGS_MAX + 8];
     size_t n = 0;
     for (int i = 1; i < argc && n < UNKNOWN_ARGS_MAX; i++)
         n += (size_t)snprintf(args + n, sizeof args - n, "'%.*s' ",
-            shown(&argv[i], UNKNOWN_ARGS_MAX - n), argv[i].data);
+            shown_length(&argv[i], UNKNOWN_ARGS_MAX - n), argv[i].data);
     resp_out_errorf(out, "ERR unknown command '%.*s', with args beginning with: %.*s",
-        shown(&argv[0], UNKNOWN_ARGS_MAX), argv[0].data, (int)n, args);
+        shown_length(&argv[0], UNKNOWN_ARGS_MAX), argv[0].data, (int)n, args);
 }
 
 static bool
 is_absent_subcommand(const struct command_row *row, const struct resp_arg *sub)
 {
     char name[UNKNOWN_ARGS_MAX];
-    int n = snprintf(name, sizeof name, "%s|%.*s", row->name, shown(sub, sizeof name), sub->data);
+    int n = snprintf(
+        name, sizeof name, "%s|%.*s", row->name, shown_length(sub, sizeof name), sub->data);
     return (size_t)n < sizeof name && command_absent_is(name, (size_t)n);
 }
 
 static void
-unknown_subcommand(struct resp_out *out, const struct command_row *row, const struct resp_arg *argv)
+reply_unknown_subcommand(
+    struct resp_out *out, const struct command_row *row, const struct resp_arg *argv)
 {
     if (is_absent_subcommand(row, &argv[1])) {
         resp_out_errorf(out, "ERR unknown subcommand '%.*s': it is not supported by kv-stash",
-            shown(&argv[1], UNKNOWN_ARGS_MAX), argv[1].data);
+            shown_length(&argv[1], UNKNOWN_ARGS_MAX), argv[1].data);
         return;
     }
     char container[UNKNOWN_ARGS_MAX];
-    int n = shown(&argv[0], sizeof container);
+    int n = shown_length(&argv[0], sizeof container);
     for (int i = 0; i < n; i++)
         container[i] = (char)toupper((unsigned char)argv[0].data[i]);
     resp_out_errorf(out, "ERR unknown subcommand '%.*s'. Try %.*s HELP.",
-        shown(&argv[1], UNKNOWN_ARGS_MAX), argv[1].data, n, container);
+        shown_length(&argv[1], UNKNOWN_ARGS_MAX), argv[1].data, n, container);
 }
 
-/* Does a browser speak, made to by some page? It must get no further than its first line. */
+/* Is it an HTTP request? A web page may have made a browser send it, so nothing after this line may
+ * run. */
 static bool
 is_http(const struct resp_arg *a)
 {
@@ -83,31 +86,32 @@ is_http(const struct resp_arg *a)
         (a->len == 5 && strncasecmp(a->data, "host:", 5) == 0);
 }
 
-/* The row of a request: a command's, or a subcommand's. NULL: an error was replied, or the
- * connection will be closed. */
+/* Returns the row of the command or subcommand. NULL: an error was replied, or the connection will
+ * be closed. */
 static const struct command_row *
-row_of(const struct command_row *row, int argc, const struct resp_arg *argv, struct session *s,
+resolve_row(const struct command_row *row, int argc, const struct resp_arg *argv, struct session *s,
     struct resp_out *out)
 {
     if (!row && is_http(&argv[0])) {
         s->end = SESSION_END_HTTP;
-        s->flags |= SESSION_CLOSE_NOW; /* without what its first line was answered */
+        s->flags |= SESSION_CLOSE_NOW; /* the reply to its first line is not sent either */
     } else if (!row && command_absent_is(argv[0].data, argv[0].len)) {
-        /* clients look for the first words */
+        /* clients match the first words */
         resp_out_errorf(out, "ERR unknown command '%.*s': it is not supported by kv-stash",
             (int)argv[0].len, argv[0].data);
     } else if (!row) {
-        unknown_command(out, argc, argv);
+        reply_unknown_command(out, argc, argv);
     } else if (row->subs && argc > 1) {
         const struct command_row *sub = command_find_sub(row, argv[1].data, argv[1].len);
         if (!sub)
-            unknown_subcommand(out, row, argv);
+            reply_unknown_subcommand(out, row, argv);
         row = sub;
     }
     return row;
 }
 
-/* Is the request refused? Then its error was replied. *each: a request like it is to be asked too. */
+/* Is the request refused? Then its error was replied. *each: the next request like it must be
+ * checked too. */
 static bool
 is_refused(const struct check_request *q, bool *each)
 {
@@ -128,9 +132,9 @@ is_refused(const struct check_request *q, bool *each)
     return false;
 }
 
-/* ---- held back ------------------------------------------------------------------------ */
+/* ---- delayed requests ------------------------------------------------------------------------ */
 
-/* Does it wait, and come again? */
+/* Must the request wait, and run again later? */
 static bool
 is_held(const struct check_request *q)
 {
@@ -155,9 +159,9 @@ exec_note_refusal(struct engine *e, struct session *s, const struct command_row 
         s->multi->aborted = true;
 }
 
-/* MULTI keeps the request for EXEC, which is replied. */
+/* Queues the request for EXEC, and replies. */
 static void
-queue(const struct check_request *q)
+queue_in_multi(const struct check_request *q)
 {
     struct multi *m = q->session->multi;
     if (multi_add(m, q->row, q->argc, q->argv)) {
@@ -169,11 +173,12 @@ queue(const struct check_request *q)
     m->aborted = true;
 }
 
-/* ---- the whole question --------------------------------------------------------------- */
+/* ---- the decision ---------------------------------------------------------------------------- */
 
-/* Its error stands in out from mark on; or none does, and the connection will be closed. */
+/* The request's error stands in `out` from `mark` on. If there is none, the connection will be
+ * closed. */
 static enum exec_result
-refused(const struct check_request *q, size_t mark)
+finish_refusal(const struct check_request *q, size_t mark)
 {
     q->session->room.waits = false;
     q->engine->exec.wait = WAIT_NONE;
@@ -192,9 +197,9 @@ exec_may_run(struct engine *e, struct session *s, const struct command_row **row
     size_t mark = out->buf->len;
     bool each = false;
     x->passed = NULL;
-    q.row = *row = row_of(*row, argc, argv, s, out);
+    q.row = *row = resolve_row(*row, argc, argv, s, out);
     s->last_command = q.row ? q.row->name : NULL;
-    /* it has acted, and only waits: what would refuse it now comes too late */
+    /* the command has acted and only waits, so it is too late to refuse it */
     if (s->awaits || (s->multi && s->multi->committed)) {
         *result = EXEC_AGAIN;
         if (x->busy)
@@ -205,11 +210,11 @@ exec_may_run(struct engine *e, struct session *s, const struct command_row **row
     q.db = s->multi ? multi_database(s, e->region->databases) : s->db;
     x->no_room = false;
     if (!q.row || is_refused(&q, &each)) {
-        *result = refused(&q, mark);
+        *result = finish_refusal(&q, mark);
     } else if (is_held(&q)) {
         *result = EXEC_AGAIN;
     } else if (multi_queues(s, q.row)) {
-        queue(&q);
+        queue_in_multi(&q);
         *result = buf_failed(out->buf) ? EXEC_CLOSE : EXEC_DONE;
     } else if (x->busy) {
         *result = exec_beside(&q);

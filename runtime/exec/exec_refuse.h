@@ -1,4 +1,4 @@
-/* exec_refuse.h - may a request run now? What is wrong with it, or speaks against it at the moment.
+/* exec_refuse.h - decides whether a request may run now, is refused, or must wait.
  *
  * Process: workers. Locks: none.
  */
@@ -19,11 +19,11 @@
     "ERR the script has sent keys to another server, but its local changes could not be "          \
     "committed: these keys now exist on both servers"
 
-/* Is the request like the last one that exec_may_run let pass, and no check has to ask each request
- * (CHECK_EACH)? Requests for data, and those that only say something, change nothing that the other checks
- * look at, so this one may run too.
- * What other processes change takes effect with the next batch, which is soon enough for a process that
- * waits for an epoch. In a cluster the last one had one key, whose slot is this node's: so must this one's be. */
+/* May the request skip the checks? It must be like the last one that exec_may_run passed, and no
+ * CHECK_EACH may have applied. Data commands and those with CMD_SAYS_ONLY change nothing that the
+ * other checks read. Changes by other processes take effect with the next batch, which is soon
+ * enough for a process that waits for an epoch. In a cluster the last request had one key, in a
+ * slot of this node, and this one must too. */
 static inline bool
 exec_is_as_passed(const struct exec_state *x, const struct command_row *row,
     const struct session *s, int argc, const struct exec_ahead *ahead)
@@ -32,14 +32,14 @@ exec_is_as_passed(const struct exec_state *x, const struct command_row *row,
         (__builtin_expect(!x->own_slots, 1) || (ahead && exec_slots_has(x, ahead->key.position)));
 }
 
-/* May the request run? *row is what its first word names, NULL if nothing, and becomes the
- * subcommand's if it has one. False: *result; an error was replied and counted, or the request
- * comes again. */
+/* May the request run? *row is the row of its first word, or NULL, and becomes the subcommand's if
+ * it has one. False: see *result; an error was replied and counted, or the request runs again
+ * later. */
 APART bool exec_may_run(struct engine *e, struct session *s, const struct command_row **row,
     int argc, const struct resp_arg *argv, struct resp_out *out, enum exec_result *result);
 
-/* The request was refused with the error that stands in out from mark on: the command's row may have
- * something to do then (EXEC), and between MULTI and EXEC it makes EXEC refuse. */
+/* Handles a refused request, whose error stands in `out` from `mark` on: calls the row's `refused`
+ * (EXEC), or within MULTI makes EXEC fail. */
 void exec_note_refusal(struct engine *e, struct session *s, const struct command_row *row,
     struct resp_out *out, size_t mark);
 

@@ -21,7 +21,7 @@ exec_savepoint_set(struct exec_savepoint *sp, struct cmd *outer)
 
 /* The counter is lower if a slow script's worker has published it meanwhile. */
 static void
-take_back(uint64_t *counter, uint64_t before)
+restore_counter(uint64_t *counter, uint64_t before)
 {
     if (*counter > before)
         *counter = before;
@@ -36,8 +36,8 @@ exec_savepoint_rollback(const struct exec_savepoint *sp, struct cmd *outer)
         shm_tx_rollback_to(outer->tx, sp->in_tx ? &sp->at : NULL);
     outer->dirty = sp->dirty;
     outer->freed_lazily = sp->freed_lazily;
-    take_back(&x->expired, sp->expired);
-    take_back(&x->expired_fields, sp->expired_fields);
+    restore_counter(&x->expired, sp->expired);
+    restore_counter(&x->expired_fields, sp->expired_fields);
     x->ready_count = sp->ready_count;
     ttl_rule_rollback(outer->engine, sp->ttl);
     outer->session->db = sp->db;

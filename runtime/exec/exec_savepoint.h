@@ -1,9 +1,9 @@
-/* exec_savepoint.h - takes back what a script or the commands of an EXEC have done, while their
- * transaction goes on with its locks.
+/* exec_savepoint.h - savepoints: rolls back what a script or the commands of an EXEC have done,
+ * while their transaction continues with its locks.
  *
  * The region, the log's record and the mail belong to the transaction (shm_tx_rollback_to). This
- * module adds what commands leave in private memory until the commit. It leaves what only reports
- * that they ran: their statistics, the slow log, MONITOR.
+ * module adds what commands leave in private memory until the commit. It does not undo the
+ * statistics, the slow log or MONITOR, which only report that they ran.
  *
  * Process: workers. Locks: those of the transaction, which it keeps. Crash: the transaction's.
  */
@@ -25,7 +25,8 @@ struct exec_savepoint {
 void exec_savepoint_set(struct exec_savepoint *sp, struct cmd *outer);
 /* Undoes all that has happened since. It cannot fail, and it clears tx->want. */
 void exec_savepoint_rollback(const struct exec_savepoint *sp, struct cmd *outer);
-/* No rollback to it follows, so the transaction may reuse the memory that one would need. */
+/* Declares that no rollback to it follows, so the transaction may reuse the memory that one would
+ * need. */
 static inline void
 exec_savepoint_release(const struct exec_savepoint *sp, struct cmd *outer)
 {

@@ -7,9 +7,9 @@
 
 #define FOUND_OTHERWISE (CMD_MOVABLE_KEYS | CMD_NOT_KEYS)
 
-/* What was noted ahead of the request that is looked at now. */
+/* Returns the prefetch note of the current request, or NULL. */
 static const struct exec_ahead *
-noted(const struct exec_state *x, const struct resp_arg *argv)
+current_note(const struct exec_state *x, const struct resp_arg *argv)
 {
     const struct exec_ahead *a = x->ahead_next > 0 ? &x->ahead[x->ahead_next - 1] : NULL;
     return a && a->argv == argv && a->key.position ? a : NULL;
@@ -28,16 +28,17 @@ exec_slots_must_ask(const struct check_request *q)
     if (row->first == 0 && !(row->flags & FOUND_OTHERWISE))
         return row->in_multi == IN_MULTI_EXEC;
     bool one_key = row->first == 1 && row->last == 1 && !(row->flags & FOUND_OTHERWISE);
-    return !one_key || !(a = noted(x, q->argv)) || !exec_slots_has(x, a->key.position);
+    return !one_key || !(a = current_note(x, q->argv)) || !exec_slots_has(x, a->key.position);
 }
 
-/* In the place of the command's own function. */
+/* Runs instead of the command's own function. */
 static void
-ask_and_run(struct cmd *c)
+recheck_and_run(struct cmd *c)
 {
     const struct command_row *asks = c->row;
     c->row = c->engine->exec.asked_row;
-    if (c->nkeys == 0 || c->engine->exec.cluster->has_keys(c)) /* EXEC asks when it has its locks */
+    /* EXEC checks when it has its locks */
+    if (c->nkeys == 0 || c->engine->exec.cluster->has_keys(c))
         c->row->run(c);
     c->row = asks; /* the function may be run again */
 }
@@ -46,7 +47,7 @@ enum exec_result
 exec_slots_run(struct cmd *c)
 {
     struct command_row asks = *c->row;
-    asks.run = ask_and_run;
+    asks.run = recheck_and_run;
     asks.flags &= ~CMD_COPY_OK; /* a copy of one key tells nothing of the others */
     c->engine->exec.asked_row = c->row;
     c->row = &asks;

@@ -8,9 +8,9 @@
 #include "runtime/server/control.h"
 #include "shm/tx/shm_mode.h"
 
-/* A worker that stood still between the look at the role and this transaction may have missed that the
- * server follows now; what it wrote then would be in no other server. A later change of roles undoes the
- * transaction itself (shm_tx_commit). */
+/* If a worker stalled between its check of the role and this transaction, the server may have
+ * become a replica. No other server would get what it wrote then. A later change of roles undoes
+ * the transaction itself (shm_tx_commit). */
 static bool
 has_other_role(const struct engine *e)
 {
@@ -40,14 +40,15 @@ exec_tx_enter(struct engine *e, const uint16_t *ids, unsigned n)
         shm_tx_enter_read(&e->tx, ids, n);
     e->tx.patience_us = SHM_LOCK_PATIENT;
     if (e->tx.want == SHM_WANT_LOCK) {
-        e->exec.patience_us = 0; /* once a turn is enough */
+        e->exec.patience_us = 0; /* the worker waits only once in each turn */
         long_queue_note_shards(e, ids, n);
     }
 }
 
-/* But who closed the gate waits for this command. */
+/* Waits for the shards without a time limit. It gives up at a closed gate, because the process that
+ * closed it waits for this command. */
 static void
-enter_at_last(struct engine *e, const uint16_t *ids, unsigned n)
+enter_without_timeout(struct engine *e, const uint16_t *ids, unsigned n)
 {
     const uint32_t patience_us = e->exec.patience_us;
     const enum shm_tx_gate gate = e->tx.gate;
@@ -71,9 +72,9 @@ exec_tx_change(struct cmd *c, const uint64_t set[EXEC_SHARD_WORDS])
         shm_tx_leave_read(&e->tx);
     if (!exec_tx_begin(e))
         return false;
-    enter_at_last(e, ids, exec_list_shards(all, e->exec.more_shards, ids));
+    enter_without_timeout(e, ids, exec_list_shards(all, e->exec.more_shards, ids));
     if (!c->inside)                             /* a block has one clock */
-        c->time_ms = cmd_read_clock(c->engine); /* before it is asked what has expired */
+        c->time_ms = cmd_read_clock(c->engine); /* before the check for expired keys */
     if (e->tx.want == SHM_WANT_NOTHING && long_read_is_outdated(e))
         e->tx.want = SHM_WANT_LOCK;
     if (e->tx.want == SHM_WANT_NOTHING)

@@ -1,5 +1,4 @@
-/* exec_tx.h - what all transactions of commands have in common: taking shards, and effects for the
- * log.
+/* exec_tx.h - begins a command's transaction, takes its shards, and logs its effect.
  *
  * Process: workers, loaders. Locks: exec_tx_enter takes shards. Crash: as the transaction.
  */
@@ -8,19 +7,19 @@
 
 #include "runtime/call/cmd.h"
 
-/* Begins a command's transaction. False: not now (tx->want), also because the server's role is not the
- * one by which the command was let through. */
+/* Begins a command's transaction. False: not now (tx->want), for example because the server's role
+ * has changed since the command passed its checks. */
 bool exec_tx_begin(struct engine *e);
-/* Takes shards, in a transaction if one is under way, else for reading. The worker's other clients
- * wait with it, so its patience is short: tx->want is SHM_WANT_LOCK then. */
+/* Takes shards: in the transaction if one is running, else for reading. The worker's other clients
+ * wait meanwhile, so it gives up soon and sets SHM_WANT_LOCK. */
 void exec_tx_enter(struct engine *e, const uint16_t *ids, unsigned n);
-/* What was read so far is to be changed, while marks keep others from it (long_read.h): a transaction
- * takes the place of the locks for reading, with the same shards and those of this set. All the work is
- * done, so it waits for them as long as it takes. c's clock moves to that moment, unless c is part
- * of a block. False: tx->want, also if a marked key has expired meanwhile. */
+/* Turns a long read into a write while its marks protect the keys (long_read.h): a transaction
+ * replaces the read locks, with the same shards and those of `set`. All the work is done, so it
+ * waits for them as long as it takes. c's clock moves to that moment, unless c is part of a block.
+ * False: tx->want, also if a marked key has expired meanwhile. */
 bool exec_tx_change(struct cmd *c, const uint64_t set[EXEC_SHARD_WORDS]);
-/* A command under way needs a shard that it does not hold. It returns at once, is undone, and runs
- * again with that one too. */
+/* Notes that the running command needs a shard that it does not hold. The command must return at
+ * once; exec undoes it, and runs it again with that shard too. */
 void exec_tx_need_shard(struct engine *e, unsigned shard);
 /* May the command use a shard that it has locked just now? Not if its clock is out of date: another
  * client may have seen a key expire there which the command would still find. The previous

@@ -1,4 +1,4 @@
-/* exec_way.c - the ways to run a command (contract in exec_way.h).
+/* exec_way.c - chooses how a command runs, and handles its commit or retry (see exec_way.h).
  *
  * A command with keys runs on private copies of its keys' entries without any lock (exec_copy.h), under
  * the locks of its shards for reading, or in a transaction. One without keys runs without locks and takes
@@ -50,7 +50,8 @@
 
 #define LARGE_BLOCK_SPANS 128u /* 4 MiB; if a smaller block fails, the region is simply full */
 
-/* A shard in which processes died again and again: nothing of it is touched, the others serve. */
+/* Replies the error for a shard that was disabled after repeated crashes in it. The other shards
+ * still serve. */
 static void
 refuse_shard(struct cmd *c, unsigned shard)
 {
@@ -62,7 +63,7 @@ refuse_shard(struct cmd *c, unsigned shard)
             : "accepts writes again after a restart");
 }
 
-/* Apart, because its array would cost every command with one key a guarded stack. */
+/* It is not inlined, because its array would give every command with one key a stack protector. */
 static APART void
 enter_many(struct cmd *c)
 {
@@ -73,7 +74,7 @@ enter_many(struct cmd *c)
 }
 
 static void
-enter_patiently(struct cmd *c)
+enter_key_shards(struct cmd *c)
 {
     if (c->nkeys == 1 && !c->engine->exec.needs_more)
         exec_tx_enter(c->engine, &c->keys[0].shard, 1);
@@ -85,7 +86,7 @@ static void
 read_under_locks(struct cmd *c)
 {
     const struct looks looks = looks_so_far(c->engine);
-    enter_patiently(c);
+    enter_key_shards(c);
     if (c->tx->want == SHM_WANT_SHARD)
         refuse_shard(c, c->tx->refused);
     else if (c->tx->want == SHM_WANT_NOTHING && !exec_offload(c))
@@ -149,10 +150,10 @@ exec_way_refuse(struct engine *e, struct resp_out *out)
     resp_out_error(out, EXEC_OOM_TEXT);
 }
 
-/* The region was full: memory is made or waited for, as long as there is hope. Then the command lacks what will come, as it does when
- * the housekeeper is late: so it looks to all who ask why it did not commit. */
+/* The region was full. Frees memory or waits for it, as long as that may help. The command then
+ * gets SHM_WANT_POOL, as when the housekeeper is late, so callers treat both cases alike. */
 static void
-hope(struct cmd *c)
+ask_for_room(struct cmd *c)
 {
     if (c->tx->want != SHM_WANT_LIMIT || c->tx->too_long)
         return;
@@ -183,7 +184,7 @@ refuse_large_block(struct cmd *c, uint64_t spans)
         EXEC_OOM_TEXT, (unsigned long)(spans * SHM_SPAN_BYTES >> 20));
 }
 
-/* It cannot come again, whatever the transaction wanted. */
+/* The command cannot run again, whatever the transaction lacked. */
 static enum exec_result
 refuse_final(struct cmd *c)
 {
@@ -193,10 +194,10 @@ refuse_final(struct cmd *c)
     return EXEC_DONE;
 }
 
-/* What becomes of a command whose transaction did not commit: its connection is closed, or it is
- * run again later, or refused. */
+/* Handles a command whose transaction did not commit: closes its connection, runs it again later,
+ * or refuses it. */
 static APART enum exec_result
-uncommitted(struct cmd *c, size_t mark)
+handle_failed_commit(struct cmd *c, size_t mark)
 {
     struct shm_tx *tx = c->tx;
     c->engine->exec.ready_count = 0;
@@ -204,7 +205,7 @@ uncommitted(struct cmd *c, size_t mark)
     parts_undone(c);
     if (type_cold_has_failed()) {
         tx->final = false;
-        tx->want = SHM_WANT_HEAP; /* it does not come again */
+        tx->want = SHM_WANT_HEAP; /* it does not run again */
         c->again = false;
         cold_refuse(c, mark);
         return EXEC_DONE;
@@ -217,7 +218,7 @@ uncommitted(struct cmd *c, size_t mark)
     bool long_journal = tx->want == SHM_WANT_LIMIT && tx->undo_end > SHM_TX_LONG_UNDO &&
         (c->row->flags & (CMD_WRITE | CMD_DENYOOM)) == CMD_WRITE;
     uint64_t block_spans = tx->want == SHM_WANT_LIMIT && c->runs_others ? tx->aborted_spans : 0;
-    hope(c);
+    ask_for_room(c);
     if (exec_way_comes_again(tx))
         return EXEC_AGAIN;
     if (tx->want == SHM_WANT_SHARD)
@@ -255,10 +256,10 @@ commit_noted(const struct cmd *c)
     return n->stored;
 }
 
-/* ---- the request behind the transaction ------------------------------------------------- */
+/* ---- notes for a worker's successor ---------------------------------------------------------- */
 
-/* Who finds the transaction committed knows from this that the request has run, and where its reply
- * ends. The other note stays: it counts if this transaction is undone. */
+/* A successor that finds the transaction committed learns from this note that the request has run,
+ * and where its reply ends. The other note stays: it counts if this transaction is undone. */
 static inline void
 write_note(const struct cmd *c, struct conn_mark *m, size_t replies)
 {
@@ -274,18 +275,19 @@ write_note(const struct cmd *c, struct conn_mark *m, size_t replies)
 }
 
 static APART void
-note_unusual(const struct cmd *c, struct conn_mark *m, size_t mark)
+note_special_request(const struct cmd *c, struct conn_mark *m, size_t mark)
 {
     const struct multi *multi = c->runs_others ? c->session->multi : NULL;
     if (c->session_only)
         return;
-    if (c->again || (multi && (multi->parted || multi->moved))) { /* more than this transaction */
+    /* the request does more than this transaction */
+    if (c->again || (multi && (multi->parted || multi->moved))) {
         conn_mark_once();
         return;
     }
     if (c->session->waiting) /* it has no reply: it has run when the worker has saved its wait */
         return;
-    if (!m->out->lent) /* the replies have outgrown the memory that others can read */
+    if (!m->out->lent) /* the replies no longer fit into the shared buffer */
         atomic_store_explicit(&m->conn->out, 0, memory_order_release);
     write_note(c, m, m->quiet ? mark : m->out->len);
 }
@@ -294,17 +296,17 @@ static inline void
 note_request(const struct cmd *c, size_t mark)
 {
     struct conn_mark *m = &conn_mark;
-    if (m->out != c->out->buf) /* nobody's, or a part of another command */
+    if (m->out != c->out->buf) /* no client's request, or a part of another command */
         return;
     bool unusual = c->again | c->runs_others | c->session_only | m->quiet | !m->out->lent;
     if (__builtin_expect(unusual || c->session->waiting, 0))
-        note_unusual(c, m, mark);
+        note_special_request(c, m, mark);
     else
         write_note(c, m, m->out->len);
 }
 
-/* Its transaction was undone, which the journal tells of the last one only. The next note is written in
- * this one's place: the other one still counts. */
+/* Removes the note of an undone transaction, because the journal tells only of the last one whether
+ * it committed. The next note is written in this one's place: the other one still counts. */
 static APART void
 forget_note(const struct cmd *c)
 {
@@ -327,7 +329,7 @@ follow_changes(struct cmd *c)
 
 /* False: the transaction was undone, and tx->want says why. */
 static bool
-commit(struct cmd *c, size_t mark)
+commit_command(struct cmd *c, size_t mark)
 {
     const struct exec_state *x = &c->engine->exec;
     struct shm_tx *tx = c->tx;
@@ -360,16 +362,16 @@ commit(struct cmd *c, size_t mark)
 enum exec_result
 exec_way_end(struct cmd *c, size_t mark)
 {
-    if (!commit(c, mark))
-        return uncommitted(c, mark);
+    if (!commit_command(c, mark))
+        return handle_failed_commit(c, mark);
     c->tx->final = false;
     return EXEC_DONE;
 }
 
 static enum exec_result run_writing(struct cmd *c);
 
-/* It runs under its locks after all: one of its keys has expired; it has to wait for data, which
- * takes a transaction; or memory is short, and that may even free some. */
+/* Runs a storing command under its locks after all. One of its keys has expired; or it must block,
+ * which takes a transaction; or memory is short, and running in place may even free some. */
 static enum exec_result
 run_in_place(struct cmd *c, size_t mark)
 {
@@ -385,7 +387,7 @@ run_in_place(struct cmd *c, size_t mark)
     return result;
 }
 
-/* It begins anew, and has its transaction when what it stores is there (stored.h). */
+/* Starts the command again, and begins its transaction only when its value is built (stored.h). */
 static APART enum exec_result
 run_storing(struct cmd *c, size_t mark)
 {
@@ -395,8 +397,9 @@ run_storing(struct cmd *c, size_t mark)
     buf_truncate(c->out->buf, mark);
     c->stores_apart = false;
     c->dirty = 0;
-    enter_patiently(c);
-    bool expired = tx->want == SHM_WANT_NOTHING && stored_has_expired(c); /* others had the locks */
+    enter_key_shards(c);
+    /* others have had the locks */
+    bool expired = tx->want == SHM_WANT_NOTHING && stored_has_expired(c);
     if (tx->want == SHM_WANT_NOTHING && !expired && stored_enter(c))
         c->row->run(c);
     stored_built(c->engine);
@@ -421,7 +424,7 @@ run_writing(struct cmd *c)
     if (!exec_tx_begin(c->engine))
         return EXEC_AGAIN;
     const struct looks looks = looks_so_far(c->engine);
-    enter_patiently(c);
+    enter_key_shards(c);
     if (c->tx->want == SHM_WANT_NOTHING && !exec_offload(c))
         c->row->run(c);
     if (__builtin_expect(c->tx->want != SHM_WANT_NOTHING, 0))
@@ -435,23 +438,24 @@ run_writing(struct cmd *c)
     return EXEC_AGAIN;
 }
 
-/* May it not be run twice, though its first run was broken off? Most such commands act outside of one
- * transaction: on parameters, other processes, subscribers. (To subscribe twice is to do so once.) */
+/* Must the command never run twice, even if its first run was interrupted? Most such commands act
+ * outside one transaction: on parameters, other processes or subscribers. (Subscribing twice is
+ * harmless.) */
 static bool
-runs_once(const struct command_row *row)
+must_not_run_twice(const struct command_row *row)
 {
     return (row->flags & (CMD_ADMIN | CMD_WRITE | CMD_MAY_REPLICATE)) &&
         !(row->flags & (CMD_IN_TX | CMD_RESUMES)) && !row->only_asks;
 }
 
 static enum exec_result
-run_free(struct cmd *c)
+run_without_keys(struct cmd *c)
 {
     size_t mark = c->out->buf->len;
-    bool once = runs_once(c->row);
+    bool once = must_not_run_twice(c->row);
     xassert(!c->engine->exec.busy); /* it would commit a script's transaction (exec_beside.h) */
     conn_mark.changed |= once || !(c->row->flags & CMD_SAYS_ONLY);
-    if (once) /* the worker notes behind the command that it has run */
+    if (once) /* after the command the worker notes that it has run */
         conn_mark_once();
     c->tx->want = SHM_WANT_NOTHING;
     if (exec_offload(c))
@@ -464,10 +468,10 @@ run_free(struct cmd *c)
     return c->again ? EXEC_AGAIN : EXEC_DONE;
 }
 
-/* In an offload worker a script takes its locks itself: it may do without a transaction. But if its slot
- * moves key by key, it is asked under these locks whether the keys are here. */
+/* In an offload worker a script takes its locks itself: it may do without a transaction. But if its
+ * slot moves key by key, exec takes the locks, to check under them that the keys are here. */
 static bool
-enters_itself(const struct cmd *c)
+takes_own_locks(const struct cmd *c)
 {
     return c->engine->exec.reads_long && (c->row->acl & ACL_SCRIPTING) &&
         (c->row->flags & CMD_IN_TX) && !(c->session->flags & SESSION_OPEN_SLOT);
@@ -476,8 +480,8 @@ enters_itself(const struct cmd *c)
 static enum exec_result
 run_once(struct cmd *c)
 {
-    if (c->nkeys == 0 || __builtin_expect(enters_itself(c), 0))
-        return run_free(c);
+    if (c->nkeys == 0 || __builtin_expect(takes_own_locks(c), 0))
+        return run_without_keys(c);
     if (!(c->row->flags & (CMD_WRITE | CMD_IN_TX)) || c->reads_only ||
         (c->row->flags & CMD_READS_FIRST)) {
         enum exec_result result = run_reading(c);
@@ -487,9 +491,9 @@ run_once(struct cmd *c)
     return run_writing(c);
 }
 
-/* Others have had the locks since the last try, so this one reads the clock anew. */
+/* Other processes have had the locks since the last try, so this one reads the clock again. */
 static enum exec_result
-run_anew(struct cmd *c)
+run_again(struct cmd *c)
 {
     rerun_undone(c);
     c->dirty = c->freed_lazily = 0;
@@ -499,9 +503,10 @@ run_anew(struct cmd *c)
     return run_once(c);
 }
 
-/* While it ran it was found to need more shards. Each time it knows one more at least. */
+/* Runs the command again with the further shards that it needs. The loop ends because each run adds
+ * at least one. */
 static APART enum exec_result
-run_with_more(struct cmd *c)
+run_with_more_shards(struct cmd *c)
 {
     struct exec_state *x = &c->engine->exec;
     enum exec_result result = EXEC_AGAIN;
@@ -509,12 +514,13 @@ run_with_more(struct cmd *c)
         x->restarts++;
         if (c->runs_others)
             rerun_missed(c->engine);
-        result = run_anew(c);
+        result = run_again(c);
     }
     return result;
 }
 
-/* The region was full, and keys have made room. It ends: room_command_ask gives a command a few tries at once. */
+/* Runs the command again after eviction has made room in a full region. The loop ends because
+ * room_command_ask allows only a few immediate tries. */
 static APART enum exec_result
 run_with_room(struct cmd *c)
 {
@@ -525,9 +531,9 @@ run_with_room(struct cmd *c)
         const bool borrows = rank != SHM_RANK_CLIENT;
         if (borrows)
             shm_headroom_set_rank(rank);
-        result = run_anew(c);
+        result = run_again(c);
         if (result == EXEC_AGAIN && c->tx->want == SHM_WANT_SHARDS)
-            result = run_with_more(c);
+            result = run_with_more_shards(c);
         if (borrows)
             shm_headroom_set_rank(SHM_RANK_CLIENT);
     }
@@ -544,14 +550,14 @@ run_prepared(struct cmd *c)
     return exec_way_comes_again(c->tx) ? EXEC_AGAIN : EXEC_DONE;
 }
 
-/* A try has had its first run, with this result. Runs that can follow at once do so. */
+/* Continues a try after its first run, with any further runs that can follow at once. */
 static APART enum exec_result
 finish_try(struct cmd *c, enum exec_result result)
 {
     if (result == EXEC_AGAIN && c->prepared == CMD_PREPARED_WANTED)
         result = run_prepared(c);
     if (result == EXEC_AGAIN && c->tx->want == SHM_WANT_SHARDS)
-        result = run_with_more(c);
+        result = run_with_more_shards(c);
     if (result == EXEC_AGAIN && c->engine->exec.has_room)
         result = run_with_room(c);
     /* Long commands must not queue behind a write that waits for another node. */

@@ -1,4 +1,5 @@
-/* fanout.h - a command without keys gets a part of its answer from each primary of a cluster.
+/* fanout.h - runs a command without keys on each primary of a cluster, and collects their partial
+ * answers.
  *
  * The worker that has the client is the coordinator. Each primary runs the same command with the
  * same arguments, sees from fanout_part that a part is wanted, and packs that instead of a reply:
@@ -58,8 +59,8 @@ struct fanout_part {
     bool is_first; /* it has the node's lowest slot: a node may give several parts to one command */
     const char *refusal; /* set it to a constant reason, and the coordinator tries again soon */
 
-    /* Slots that leave this node key by key. If there are any, list_leaving must run at a moment
-     * at which these slots have the keys that the part has seen. */
+    /* True if slots leave this node key by key. Then list_leaving must run at a moment at which
+     * these slots have the keys that the part has seen. */
     bool has_leaving;
     struct buf leaving;
     /* Slots that arrive key by key: the keys that their owner has answered for, sorted. */
@@ -93,7 +94,7 @@ struct fanout {
     void (*await_change)(struct cmd *c);
 };
 
-/* What a session keeps as PART_cluster. */
+/* A session's bytes for PART_cluster. */
 struct fanout_session {
     struct fanout_query *query; /* that it coordinates */
     struct fanout_part *part;   /* that it computes at this moment */

@@ -1,5 +1,5 @@
-/* field_events.h - keyspace notifications that name the changed fields of a hash, or the members
- * of a set that SADDEX or an expiry has changed.
+/* field_events.h - publishes keyspace notifications that name the changed fields of a hash, or the
+ * members of a set that SADDEX or an expiry has changed.
  *
  *         channel                                    message
  *     S   __subkeyspace@<db>__:<key>                 <event>|<fields>

@@ -1,10 +1,11 @@
-/* keyspace.c - keys of a database: look-up with expiry, add, replace, delete (contract in keyspace.h).
+/* keyspace.c - looks up, adds, replaces and deletes keys (see keyspace.h).
  *
- * What a key costs besides its table slot is kept here and only here: the database's count of keys with an expiry and
- * the sum of these (INFO's avg_ttl), the count per key slot (in a cluster), the segment's earliest expiry.
+ * Only this file maintains the counts that depend on keys: each database's number of keys with an
+ * expiry and the sum of these expiries (INFO's avg_ttl), the count per key slot (in a cluster), and
+ * each segment's earliest expiry.
  *
- * A reading command may run on private copies of its keys' entries instead of under the locks (cmd->copy, made by
- * exec_copy.c): then the look-up answers from these, and no lock is held.
+ * A reading command may run on private copies of its keys' entries instead of under the locks
+ * (cmd->copy, made by exec_copy.c): then the lookup answers from these, and no lock is held.
  *
  * Process: workers, housekeeper (expire.c). Locks: needs the key's shard. Crash: all changes are the transaction's.
  */
@@ -28,7 +29,7 @@
 #include "runtime/value/type_keep.h"
 #include "runtime/value/type_value.h"
 
-/* ---- look-up -------------------------------------------------------------------------------------------- */
+/* ---- lookup ---------------------------------------------------------------------------------- */
 
 static void
 ref_init(struct cmd *c, struct key_ref *ref, unsigned db, uint64_t position, unsigned shard,
@@ -50,9 +51,10 @@ keyspace_name(struct cmd *c, unsigned k, struct key_ref *ref)
     ref_init(c, ref, c->db, c->keys[k].position, c->keys[k].shard, a->data, a->len);
 }
 
-/* Not while data are loaded, or while others tell what changes: they tell what has expired, too. */
+/* Does this server decide what expires? Not while it loads data, or applies another server's
+ * changes, which include the expiries. */
 static bool
-says_what_expires(const struct cmd *c)
+decides_expiry(const struct cmd *c)
 {
     return !c->tx->bare && !c->engine->exec.applies && !cmd_fills(c);
 }
@@ -60,13 +62,12 @@ says_what_expires(const struct cmd *c)
 static bool
 is_expired(struct cmd *c, const struct shm_entry_sh *e)
 {
-    return (e->flags & SHM_ENTRY_EXPIRES) && says_what_expires(c) &&
-        cmd_now(c) > shm_entry_expiry(e);
+    return (e->flags & SHM_ENTRY_EXPIRES) && decides_expiry(c) && cmd_now(c) > shm_entry_expiry(e);
 }
 
-/* There is no such key. */
+/* Marks *ref as missing, remembers the key for a keymiss event, and returns false. */
 static bool
-is_absent(struct cmd *c, struct key_ref *ref)
+note_absent(struct cmd *c, struct key_ref *ref)
 {
     struct exec_state *x = &c->engine->exec;
     ref->place.entry = NULL;
@@ -78,7 +79,7 @@ is_absent(struct cmd *c, struct key_ref *ref)
     return false;
 }
 
-/* Deletes the expired key that place shows, and says so in the log. */
+/* Deletes the expired key in ref->place, and logs that. */
 static APART bool
 delete_expired(struct cmd *c, struct key_ref *ref)
 {
@@ -92,33 +93,34 @@ delete_expired(struct cmd *c, struct key_ref *ref)
     return true;
 }
 
-/* Where the log is run again nothing expires by itself. So what a writing command reads (SUNIONSTORE, say) must be
- * deleted there before it runs. The keys of a leader are left to it. */
+/* Nothing expires by itself in a replay. So the log must delete an expired key before a writing
+ * command that reads it, such as SUNIONSTORE. A replica leaves that to its primary. */
 static bool
-is_logged(const struct cmd *c)
+must_log_expiry(const struct cmd *c)
 {
     return c->tx->active && (c->row->flags & CMD_WRITE) && !c->reads_only &&
         !c->engine->exec.follows;
 }
 
-/* Finds the key in the region, hiding an expired one, which is deleted: by a writing command at once, else behind the command. */
+/* Finds the key in the region, and hides an expired one. A writing command deletes that at once,
+ * and other commands after they have run. */
 static bool
 find_live(struct cmd *c, struct key_ref *ref)
 {
     if (!shm_table_find(&ref->tree, ref->position, ref->name, ref->name_len, &ref->place))
-        return is_absent(c, ref);
+        return note_absent(c, ref);
     if (!is_expired(c, ref->place.entry))
         return true;
-    if (is_logged(c))
+    if (must_log_expiry(c))
         (void)delete_expired(c, ref); /* a failure stands in tx->want */
     else
         late_note(c->engine, LATE_EXPIRED, ref->db, ref->name, ref->name_len);
-    return is_absent(c, ref);
+    return note_absent(c, ref);
 }
 
-/* The same for key number k of the command, of whose entry there may be a copy. */
+/* The same for key number k of the command, whose entry may have been copied. */
 static bool
-find_own(struct cmd *c, unsigned k, struct key_ref *ref)
+find_numbered(struct cmd *c, unsigned k, struct key_ref *ref)
 {
     keyspace_name(c, k, ref);
     switch (c->copy) {
@@ -133,11 +135,11 @@ find_own(struct cmd *c, unsigned k, struct key_ref *ref)
         ref->place.entry = c->engine->copies[k];
         break;
     }
-    return ref->place.entry || is_absent(c, ref);
+    return ref->place.entry || note_absent(c, ref);
 }
 
 static void
-touch(struct cmd *c, const struct key_ref *ref)
+touch_access_clock(struct cmd *c, const struct key_ref *ref)
 {
     _Atomic uint16_t *clock = ref->place.clock;
     struct shm_clock *now = exec_clock(&c->engine->exec, ref->db);
@@ -164,7 +166,8 @@ keyspace_count(struct cmd *c, bool found)
 {
     if (found)
         c->engine->exec.hits++;
-    else if (c->tx->want != SHM_WANT_LOCK) /* else a long command has the key, and it comes again */
+    /* else a long command has the key, and this one runs again */
+    else if (c->tx->want != SHM_WANT_LOCK)
         count_miss(c->engine);
     return found;
 }
@@ -172,19 +175,19 @@ keyspace_count(struct cmd *c, bool found)
 bool
 keyspace_read(struct cmd *c, unsigned k, struct key_ref *ref)
 {
-    if (!keyspace_count(c, find_own(c, k, ref)))
+    if (!keyspace_count(c, find_numbered(c, k, ref)))
         return false;
-    touch(c, ref);
+    touch_access_clock(c, ref);
     return true;
 }
 
 bool
 keyspace_peek(struct cmd *c, unsigned k, struct key_ref *ref)
 {
-    return find_own(c, k, ref);
+    return find_numbered(c, k, ref);
 }
 
-/* The common end of look-ups for writing; ref is initialised. The key's database pays for the
+/* The common end of lookups for writing; ref is initialised. The key's database pays for the
  * changes that follow (shm_account.h). */
 static bool
 find_for_write(struct cmd *c, struct key_ref *ref)
@@ -197,16 +200,16 @@ find_for_write(struct cmd *c, struct key_ref *ref)
         return false;
     }
     if (!shm_ahead_find(&ref->tree, ref->position, ref->name, ref->name_len, ahead, &ref->place))
-        return is_absent(c, ref);
+        return note_absent(c, ref);
     if (__builtin_expect(is_expired(c, ref->place.entry), 0)) {
         (void)delete_expired(c, ref); /* a failure stands in tx->want */
-        return is_absent(c, ref);
+        return note_absent(c, ref);
     }
     if (!type_keep_before_change(c->tx, &ref->tree, ref->position, ref->place.entry)) {
         ref->place.entry = NULL; /* likewise */
         return false;
     }
-    touch(c, ref);
+    touch_access_clock(c, ref);
     return true;
 }
 
@@ -236,18 +239,18 @@ keyspace_find_at(struct cmd *c, unsigned db, uint64_t position, const char *key,
     return shm_table_find(&ref->tree, position, key, klen, &ref->place);
 }
 
-/* ---- what observers know of a key: its position ---------------------------------------------------------- */
+/* ---- lookup by position, for observers ------------------------------------------------------- */
 
-struct at {
+struct position_lookup {
     struct cmd *cmd;
     enum keyspace_there there;
     unsigned type;
 };
 
 static void
-look_at(void *arg, uint64_t position, struct shm_place *p)
+note_key_state(void *arg, uint64_t position, struct shm_place *p)
 {
-    struct at *at = arg;
+    struct position_lookup *at = arg;
     (void)position;
     at->there = is_expired(at->cmd, p->entry) ? KEYSPACE_STALE : KEYSPACE_THERE;
     at->type = shm_entry_type(p->entry);
@@ -256,9 +259,9 @@ look_at(void *arg, uint64_t position, struct shm_place *p)
 enum keyspace_there
 keyspace_at(struct cmd *c, unsigned shard, unsigned db, uint64_t position, unsigned *type)
 {
-    struct at at = {.cmd = c};
+    struct position_lookup at = {.cmd = c};
     struct shm_tree t = shm_tree_of_db(c->engine->region, shard, db);
-    shm_table_scan_at(&t, position, look_at, &at);
+    shm_table_scan_at(&t, position, note_key_state, &at);
     *type = at.type;
     return at.there;
 }
@@ -280,7 +283,7 @@ dbroot(const struct cmd *c, const struct key_ref *ref)
     return shm_region_dbroot(c->engine->region, ref->shard, ref->db);
 }
 
-/* An expiry `from` (-1: none) of a key becomes `to`. */
+/* Updates the counts when a key's expiry changes from `from` to `to` (-1: none). */
 static bool
 account_expiry(struct cmd *c, const struct key_ref *ref, int64_t from, int64_t to)
 {
@@ -299,7 +302,7 @@ timed_share(const struct shm_entry_sh *e)
     return shm_timed_share(e, shm_entry_due(e));
 }
 
-/* A key's share in the counts of keys whose members expire (shm_timed.h) becomes another one. */
+/* Updates a key's share in the counts of keys whose members expire (shm_timed.h). */
 static inline bool
 account_timed(struct cmd *c, const struct key_ref *ref, uint64_t from, uint64_t to)
 {
@@ -321,7 +324,7 @@ account_array(struct cmd *c, const struct key_ref *ref, const struct shm_entry_s
     return shm_tx_set32(c->tx, count, *count + (uint32_t)change);
 }
 
-/* One key more (+1) or less (-1) in its key slot. */
+/* Adds `change` (+1 or -1) to the count of the key's slot. */
 static bool
 account_keyslot(struct cmd *c, const struct key_ref *ref, int change)
 {
@@ -331,9 +334,10 @@ account_keyslot(struct cmd *c, const struct key_ref *ref, int change)
     return shm_tx_set32(c->tx, count, *count + (uint32_t)change);
 }
 
-/* What a client of a follower gives an expiry, this server deletes: its leader does not know of it. */
+/* If a replica's own client sets an expiry, the replica must delete the key itself, because its
+ * primary does not know of it. */
 static unsigned
-own_expiry(const struct cmd *c, int64_t when_ms)
+local_expiry_flag(const struct cmd *c, int64_t when_ms)
 {
     const struct engine *e = c->engine;
     if (__builtin_expect(!e->exec.follows, 1) || when_ms == -1 || e->exec.applies || c->tx->bare)
@@ -380,7 +384,7 @@ shm_off
 keyspace_build(struct cmd *c, const struct key_ref *ref, unsigned type, unsigned encoding,
     size_t vlen, int64_t expiry_ms, char **value)
 {
-    unsigned flags = own_expiry(c, expiry_ms);
+    unsigned flags = local_expiry_flag(c, expiry_ms);
     if (type_hash_encoding_is_timed(type, encoding)) {
         flags |= SHM_ENTRY_MEMBER_TTL;
         if (type == SHM_TYPE_SET)
@@ -410,16 +414,16 @@ is_in_database(const struct cmd *c, const struct key_ref *ref)
     return ref->db < c->engine->region->databases;
 }
 
-/* Tells the parts that the key is about to lose its value. */
+/* Notifies the parts that the key is about to lose its value. */
 static bool
-tell_leaving(struct cmd *c, const struct key_ref *ref)
+notify_value_leaves(struct cmd *c, const struct key_ref *ref)
 {
     return !is_followed(c, ref) || !is_in_database(c, ref) ||
         parts_key_changed(c, ref, ref->place.entry);
 }
 
 static bool
-insert(struct cmd *c, struct key_ref *ref, shm_off entry)
+insert_entry(struct cmd *c, struct key_ref *ref, shm_off entry)
 {
     int64_t expiry = shm_entry_expiry(shm_at(c->engine->region, entry));
     if (long_read_any(c->engine) && !long_read_note_name(c->engine, ref->db, ref->position))
@@ -435,9 +439,9 @@ insert(struct cmd *c, struct key_ref *ref, shm_off entry)
         account_array(c, ref, ref->place.entry, 1);
 }
 
-/* Puts the entry in the present one's place; the old one is still to be freed. */
+/* Replaces the present entry. The caller frees the old one. */
 static bool
-replace(struct cmd *c, struct key_ref *ref, shm_off entry)
+replace_entry(struct cmd *c, struct key_ref *ref, shm_off entry)
 {
     struct shm_entry_sh *old = ref->place.entry, *new = shm_at(c->engine->region, entry);
     int64_t from = shm_entry_expiry(old), to = shm_entry_expiry(new);
@@ -455,28 +459,29 @@ keyspace_put(struct cmd *c, struct key_ref *ref, shm_off entry)
 {
     struct shm_entry_sh *old = ref->place.entry;
     if (old == NULL)
-        return insert(c, ref, entry);
-    return tell_leaving(c, ref) && replace(c, ref, entry) && shm_entry_free(c->tx, ref->shard, old);
+        return insert_entry(c, ref, entry);
+    return notify_value_leaves(c, ref) && replace_entry(c, ref, entry) &&
+        shm_entry_free(c->tx, ref->shard, old);
 }
 
 bool
 keyspace_move_value(struct cmd *c, struct key_ref *ref, shm_off entry)
 {
     struct shm_entry_sh *old = ref->place.entry;
-    return replace(c, ref, entry) && shm_entry_free_shell(c->tx, ref->shard, old);
+    return replace_entry(c, ref, entry) && shm_entry_free_shell(c->tx, ref->shard, old);
 }
 
-/* Takes the key out of the table and the counts; the entry is still to be freed. */
+/* Removes the key from the table and the counts. The caller frees the entry. */
 static bool
-detach(struct cmd *c, struct key_ref *ref)
+detach_entry(struct cmd *c, struct key_ref *ref)
 {
     int64_t expiry = shm_entry_expiry(ref->place.entry);
-    shm_account_pay(c->tx, shm_payer_of_db(ref->db)); /* a reading look-up deletes too */
+    shm_account_pay(c->tx, shm_payer_of_db(ref->db)); /* a reading lookup deletes too */
     if (long_read_any(c->engine) &&
         (long_read_refuses(c->engine, ref->db, ref->position, ref->name, ref->name_len) ||
             !long_read_note_name(c->engine, ref->db, ref->position)))
-        return false; /* not all look it up to change it */
-    if (!tell_leaving(c, ref) || (expiry != -1 && !account_expiry(c, ref, expiry, -1)))
+        return false; /* not every caller has looked it up for writing */
+    if (!notify_value_leaves(c, ref) || (expiry != -1 && !account_expiry(c, ref, expiry, -1)))
         return false;
     return account_timed(c, ref, timed_share(ref->place.entry), 0) && account_keyslot(c, ref, -1) &&
         account_array(c, ref, ref->place.entry, -1) &&
@@ -499,7 +504,7 @@ keyspace_delete(struct cmd *c, struct key_ref *ref)
 {
     struct shm_entry_sh *old = ref->place.entry;
     uint64_t position = ref->position;
-    if (!detach(c, ref) || !shm_keep_release(c->tx, &ref->tree, position, old))
+    if (!detach_entry(c, ref) || !shm_keep_release(c->tx, &ref->tree, position, old))
         return false;
     ref->place.entry = NULL;
     return true;
@@ -509,13 +514,14 @@ bool
 keyspace_delete_shell(struct cmd *c, struct key_ref *ref)
 {
     struct shm_entry_sh *old = ref->place.entry;
-    if (!detach(c, ref) || !shm_entry_free_shell(c->tx, ref->shard, old))
+    if (!detach_entry(c, ref) || !shm_entry_free_shell(c->tx, ref->shard, old))
         return false;
     ref->place.entry = NULL;
     return true;
 }
 
-/* The same entry in a new block with another expiry; key and value are taken over byte for byte. */
+/* Copies the entry to a new block with another expiry; key and value stay the same byte for
+ * byte. */
 static bool
 rebuild_with_expiry(struct cmd *c, struct key_ref *ref, int64_t when_ms)
 {
@@ -524,12 +530,12 @@ rebuild_with_expiry(struct cmd *c, struct key_ref *ref, int64_t when_ms)
     char *value;
     unsigned kept = SHM_ENTRY_KEYBLOB | SHM_ENTRY_MEMBER_TTL | SHM_ENTRY_INCOMPRESSIBLE;
     shm_off block = build_block(c, ref, shm_entry_type(old), shm_entry_encoding(old),
-        (old->flags & kept) | own_expiry(c, when_ms), shm_entry_key(old), shm_entry_klen(old), vlen,
-        when_ms, &value);
+        (old->flags & kept) | local_expiry_flag(c, when_ms), shm_entry_key(old),
+        shm_entry_klen(old), vlen, when_ms, &value);
     if (block == 0)
         return false;
     memcpy(value, shm_entry_value(old), vlen);
-    if (!replace(c, ref, block))
+    if (!replace_entry(c, ref, block))
         return false;
     shm_tx_free(c->tx, shm_off_of(c->engine->region, old));
     return true;
@@ -542,7 +548,7 @@ keyspace_set_expiry(struct cmd *c, struct key_ref *ref, int64_t when_ms)
     int64_t from = shm_entry_expiry(e);
     if (from == when_ms)
         return true;
-    if (from == -1 || when_ms == -1 || own_expiry(c, when_ms) != (e->flags & SHM_ENTRY_OWN))
+    if (from == -1 || when_ms == -1 || local_expiry_flag(c, when_ms) != (e->flags & SHM_ENTRY_OWN))
         return rebuild_with_expiry(c, ref, when_ms);
     return shm_tx_write(c->tx, e->rest, &when_ms, sizeof when_ms) &&
         account_expiry(c, ref, from, when_ms) && note_expiry(c, ref, when_ms);
@@ -568,9 +574,9 @@ static const struct {
     [SHM_TYPE_ZSET] = {PARAM_ZSET_MAX_LISTPACK_ENTRIES, PARAM_ZSET_MAX_LISTPACK_VALUE},
 };
 
-/* How a value gets a larger entry, or its first (type_at's grow). */
+/* type_at's `grow_entry`: gives a value a larger entry, or its first. */
 static struct shm_entry_sh *
-grow(struct type_at *v, unsigned encoding, size_t vlen)
+grow_entry(struct type_at *v, unsigned encoding, size_t vlen)
 {
     struct key_ref *ref = v->arg;
     struct cmd *c = ref->cmd;
@@ -588,9 +594,9 @@ grow(struct type_at *v, unsigned encoding, size_t vlen)
     return v->entry;
 }
 
-/* When its members expire (type_at's due). */
+/* type_at's `set_members_due`: sets when the value's members expire. */
 static bool
-due(struct type_at *v, int64_t when_ms)
+set_members_due(struct type_at *v, int64_t when_ms)
 {
     struct key_ref *ref = v->arg;
     int64_t before = shm_entry_due(v->entry);
@@ -613,11 +619,11 @@ keyspace_value(struct cmd *c, struct key_ref *ref, unsigned type, struct type_at
         .shard = ref->shard,
         .klen = (uint16_t)type_string_key_part(ref->name_len),
         .type = (uint8_t)type,
-        .grow = grow,
-        .due = due,
+        .grow = grow_entry,
+        .due = set_members_due,
         .arg = ref};
     if (v->entry && __builtin_expect(v->entry->flags & SHM_ENTRY_MEMBER_TTL, 0))
-        v->now_ms = says_what_expires(c) ? cmd_now(c) : 0;
+        v->now_ms = decides_expiry(c) ? cmd_now(c) : 0;
     v->limits.entries = config_number(c->engine, limit_params[type].entries);
     v->limits.value = config_number(c->engine, limit_params[type].value);
 }
@@ -656,16 +662,15 @@ keyspace_open_there(struct cmd *c, unsigned k, unsigned type, bool for_write, co
 }
 
 static void
-tell_caches(struct cmd *c, const struct key_ref *ref, enum keyspace_class class)
+invalidate_caches(struct cmd *c, const struct key_ref *ref, enum keyspace_class class)
 {
-    bool nobody = class == KEYSPACE_EXPIRED ||
-        !c->session; /* time has changed it, not the client */
+    bool nobody = class == KEYSPACE_EXPIRED || !c->session; /* no client has caused an expiry */
     interest_tell(c->engine, ref->db, ref->name, ref->name_len, nobody ? 0 : c->session->id);
 }
 
 /* Sets the clock of a key that has changed. The change may have moved or deleted its entry. */
 static void
-stamp(struct cmd *c, const struct key_ref *ref)
+stamp_change(struct cmd *c, const struct key_ref *ref)
 {
     struct shm_tree t = shm_tree_of_db(c->engine->region, ref->shard, ref->db);
     struct shm_place at;
@@ -688,7 +693,7 @@ keyspace_tell_event(
 /* Sketches and vector sets have no events, so change streams get the command's name. A time series
  * has events, and changes without one only as a side effect of another key's change. */
 static void
-note_nameless(struct cmd *c, const struct key_ref *ref)
+note_change_without_event(struct cmd *c, const struct key_ref *ref)
 {
     struct key_ref now;
     if (!keyspace_find_at(c, ref->db, ref->position, ref->name, ref->name_len, &now) ||
@@ -702,11 +707,11 @@ keyspace_tell_change(
 {
     keyspace_event(c, ref, class, event);
     if (change_events_are_on(c->engine) && !event && class == KEYSPACE_MODULE)
-        note_nameless(c, ref);
+        note_change_without_event(c, ref);
     if ((c->engine->exec.events & EVENTS_STAMPED) && c->tx->want == SHM_WANT_NOTHING)
-        stamp(c, ref);
+        stamp_change(c, ref);
     if (c->engine->exec.events & EVENTS_TRACKED)
-        tell_caches(c, ref, class);
+        invalidate_caches(c, ref, class);
     if ((c->engine->exec.events & EVENTS_TTL_RULE) &&
         !(class & (KEYSPACE_EXPIRED | KEYSPACE_EVICTED)))
         ttl_rule_note(c, ref);
@@ -730,6 +735,6 @@ keyspace_tell_observers(
          o = shm_observe_next(r, ref->shard, ref->db, ref->position, o))
         if (!watch_mark(c->tx, o, class == KEYSPACE_EXPIRED))
             return;
-    if (o && serve_may_gain(event)) /* those that wait come after those that watch */
+    if (o && serve_may_gain(event)) /* blocked clients follow the watchers in the list */
         serve_note(c->engine, ref->shard, ref->db, ref->position);
 }

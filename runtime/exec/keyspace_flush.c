@@ -1,7 +1,7 @@
 /* keyspace_flush.c - see keyspace_flush.h.
  *
  * A database is a table root in each shard, so emptying it costs the same at any number of keys:
- * the root is set to nothing, and the housekeeper frees what hung there.
+ * this clears the root, and the housekeeper frees the tree.
  */
 #include "runtime/exec/keyspace_flush.h"
 
@@ -25,9 +25,9 @@ flush_slots(struct cmd *c, unsigned shard)
     return true;
 }
 
-/* Function libraries lie in a tree behind the databases, and are no keys. */
+/* Function libraries lie in a tree after the databases, and are not keys. */
 static bool
-tell_parts(struct cmd *c, unsigned shard, unsigned db)
+notify_parts(struct cmd *c, unsigned shard, unsigned db)
 {
     return db >= c->engine->region->databases || parts_db_flushed(c->engine, shard, db);
 }
@@ -41,10 +41,10 @@ count_keys(const struct shm_region *r, unsigned shard)
     return keys;
 }
 
-/* About what a database has of a shard's memory: its share of the shard's keys. *keys counts those
- * that remain, so that FLUSHALL need not add them up for each database; 0: nobody has yet. */
+/* Estimates a database's bytes in a shard from its share of the shard's keys. *keys counts the
+ * remaining keys, so that FLUSHALL need not add them up for each database; 0: not counted yet. */
 static uint64_t
-take_share(
+estimate_db_bytes(
     const struct shm_region *r, unsigned shard, const struct shm_dbroot_sh *d, uint64_t *keys)
 {
     const struct shm_shard_sh *s = &r->shards[shard];
@@ -61,13 +61,13 @@ flush_tree(struct cmd *c, unsigned shard, unsigned db, uint64_t *keys)
     struct shm_dbroot_sh *d = shm_region_dbroot(c->engine->region, shard, db);
     bool taken;
     c->dirty += d->tree.count;
-    if (long_read_refuses_all(c->engine, shard, db) || !tell_parts(c, shard, db))
+    if (long_read_refuses_all(c->engine, shard, db) || !notify_parts(c, shard, db))
         return false;
     shm_account_pay(c->tx, shm_payer_of_db(db));
     if (!shm_keep_flush(c->tx, shard, d, &taken))
         return false;
     if (d->tree.root &&
-        !(shm_reclaim_expect(c->tx, shard, take_share(c->engine->region, shard, d, keys)) &&
+        !(shm_reclaim_expect(c->tx, shard, estimate_db_bytes(c->engine->region, shard, d, keys)) &&
             shm_reclaim_push(c->tx, shard, shm_table_off(d->tree.root))))
         return false;
     if (!taken && d->tree.root == 0)

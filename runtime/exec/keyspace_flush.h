@@ -7,12 +7,12 @@
 
 #include "runtime/call/cmd.h"
 
-/* Detaches what the databases from `from` to before `to` have there; the housekeeper frees it in
- * steps, once a running snapshot is done with it. Parts are told (db_flushed in
+/* Detaches this shard's keys of the databases from `from` to before `to`. The housekeeper frees
+ * them in steps, once a running snapshot is done with them. It notifies the parts (db_flushed in
  * runtime/server/part.h). False: tx->want. */
 bool keyspace_flush(struct cmd *c, unsigned shard, unsigned from, unsigned to);
-/* Empties all shards as shm_wipe does, and tells the parts. The process that loads calls it while
- * the gate is closed, without a lock or a transaction. */
+/* Empties all shards as shm_wipe does, and notifies the parts. The process that loads calls it
+ * while the gate is closed, without a lock or a transaction. */
 void keyspace_wipe(struct engine *e);
 
 #endif

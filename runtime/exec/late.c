@@ -1,4 +1,4 @@
-/* late.c - notes of reading commands, and what becomes of them (see late.h). */
+/* late.c - see late.h. */
 #include "runtime/exec/late.h"
 
 #include <string.h>
@@ -11,8 +11,7 @@
 #include "runtime/memory/cold.h"
 
 #define LATE_KEPT 4096u
-#define LATE_MAX                                                                                   \
-    (1u << 20) /* bytes of notes; a command that finds more misses has the rest go untold */
+#define LATE_MAX (1u << 20) /* bytes of notes; further ones are dropped */
 
 struct note {
     uint32_t kind, db;
@@ -36,7 +35,7 @@ late_note(struct engine *e, enum late_kind kind, unsigned db, const char *key, s
     e->late.len += pad8(klen) - klen;
 }
 
-/* To look an expired key up for writing deletes it. False: not now. */
+/* A lookup for writing deletes an expired key. False: not now. */
 static bool
 delete_expired(struct engine *e, const struct note *note)
 {
@@ -55,7 +54,7 @@ delete_expired(struct engine *e, const struct note *note)
 
 /* False: not now. */
 static bool
-tell_missed(struct engine *e, const struct note *note)
+publish_miss(struct engine *e, const struct note *note)
 {
     struct cmd c;
     if (!own_write_begin(&c, e, NULL, 0, 0))
@@ -64,8 +63,8 @@ tell_missed(struct engine *e, const struct note *note)
     return own_write_commit(&c);
 }
 
-/* An expired key that cannot be deleted now is left to the sweep. Events wait for room in mailboxes,
- * and are told in their order. */
+/* It leaves an expired key to the sweep if it cannot delete it now. Events wait for room in
+ * mailboxes, and keep their order. */
 void
 late_do(struct engine *e)
 {
@@ -78,7 +77,7 @@ late_do(struct engine *e)
             delete_expired(e, note);
         if (note->kind == LATE_COLD)
             cold_warm(e, note->db, (const char *)(note + 1), note->klen);
-        if (note->kind == LATE_MISSED && !tell_missed(e, note) && e->tx.want == SHM_WANT_MAIL)
+        if (note->kind == LATE_MISSED && !publish_miss(e, note) && e->tx.want == SHM_WANT_MAIL)
             break;
         at += sizeof *note + pad8(note->klen);
     }

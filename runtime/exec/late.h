@@ -1,12 +1,13 @@
-/* late.h - what reading commands leave to be done behind them, because they hold no transaction: a
- * key that they found expired is deleted, one that they did not find is told as an event, and a
- * compressed value that they read often becomes plain.
+/* late.h - makes the changes that a reading command has postponed because it has no transaction.
+ * Right after the command, it deletes the expired keys that the command found, publishes keymiss
+ * events, and decompresses values that are read often.
  *
- * So a client that was told that a key is gone finds it gone in DBSIZE too, and others hear of it at
- * once, as in Redis. While a key is neither this costs nothing.
+ * So a client that has seen a key expire finds it gone in DBSIZE too, and subscribers get the event
+ * at once, as in Redis. A command that notes nothing pays nothing.
  *
- * Process: workers. Locks: the key's shard, if it is free: else the sweep deletes the key
- * (expire.h). Crash: each a transaction. Fails: without private memory the notes are dropped.
+ * Process: workers. Locks: the key's shard, if it is free; else the sweep deletes the key later
+ * (expire.h). Crash: each change is a transaction. Fails: without private memory the notes are
+ * dropped.
  */
 #ifndef KVSTASH_EXEC_LATE_H
 #define KVSTASH_EXEC_LATE_H
@@ -22,7 +23,7 @@ enum late_kind { LATE_EXPIRED, LATE_MISSED, LATE_COLD /* its key is a note for c
 /* Notes a key. */
 APART void late_note(
     struct engine *e, enum late_kind kind, unsigned db, const char *key, size_t klen);
-/* Does what was noted. No lock is held. */
+/* Carries out the notes. No lock may be held. */
 APART void late_do(struct engine *e);
 static inline bool
 late_has(const struct engine *e)

@@ -1,5 +1,5 @@
-/* load_foreign.h - what a sound snapshot or log may have and kv-stash cannot hold: keys and other
- * data of missing modules and types, values beyond a limit, and commands that it cannot run.
+/* load_foreign.h - recognizes data in a valid snapshot or log that kv-stash cannot load: keys and
+ * other data of missing modules and types, values beyond a limit, and commands that it cannot run.
  *
  * Each stops the load, unless rdb-skip-unknown or rdb-skip-modules lets the loader leave it out. A
  * replica then leaves out the later writes too.
@@ -28,9 +28,10 @@ struct load_foreign {
     char why[128];   /* a sentence */
 };
 
-/* Is the key that was just read such a thing? Then *f describes it. */
+/* Is the key that was just read unsupported? Then *f describes it. */
 bool load_foreign_key(const struct rdb_in *in, struct load_foreign *f);
-/* The same for a module's record beside the keys. An empty one is not: nothing is lost with it. */
+/* The same for a module's auxiliary record. An empty one does not count, because nothing is lost
+ * with it. */
 bool load_foreign_aux(const struct rdb_in *in, struct load_foreign *f);
 /* Is a write lost with this command of a log, which has failed, or could not be run (error is NULL)?
  * Then *f describes it. If f->type is not empty, argv[1] is the key; f->why is empty unless it says

@@ -1,5 +1,5 @@
-/* looks.h - what commands have found and not found: keyspace_hits, keyspace_misses, and the notes of
- * late.h. No transaction takes that back, so a request that will run again does it here.
+/* looks.h - saves and restores the counts of lookups: keyspace_hits, keyspace_misses, and the notes
+ * of late.h. No transaction undoes these, so a request that will run again restores them here.
  *
  * Process: workers. Locks: none. Crash: all is private.
  */
@@ -19,7 +19,7 @@ looks_so_far(const struct engine *e)
     return (struct looks){e->exec.hits, e->exec.misses, e->late.len};
 }
 
-/* Takes back what has come since. */
+/* Drops what was counted since `before`. */
 static inline void
 looks_forget(struct engine *e, const struct looks *before)
 {

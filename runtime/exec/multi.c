@@ -1,4 +1,4 @@
-/* multi.c - the queue behind MULTI (see multi.h), and the checks `no_multi` and `irreversible`. */
+/* multi.c - the queue of MULTI (see multi.h), and the checks `no_multi` and `irreversible`. */
 #include "runtime/exec/multi.h"
 
 #include <stdlib.h>
@@ -44,7 +44,7 @@ make_room(struct multi *m)
     return true;
 }
 
-/* The arguments and their bytes in one piece. */
+/* Copies the arguments and their bytes into one allocation. */
 static struct resp_arg *
 copy_args(int argc, const struct resp_arg *argv, size_t *bytes)
 {
@@ -132,7 +132,7 @@ check_no_multi(const struct check_request *q)
 }
 
 /* Sentinels cannot be told to switch rollbacks off, so their commands may form a transaction of
- * their own. It has nothing to undo: all of them run behind the commit. */
+ * their own. It has nothing to undo: all of them run after the commit. */
 bool
 check_irreversible(const struct check_request *q)
 {

@@ -1,7 +1,7 @@
-/* multi.h - what a client has collected since MULTI, until EXEC runs it or DISCARD forgets it.
+/* multi.h - the queue of the commands that a client has sent since MULTI, until EXEC or DISCARD.
  *
  * Each command is a copy in private memory, charged to its client (CLIENT LIST's multi-mem).
- * Not its job: to run them (cmd_multi.c, exec_block.h).
+ * cmd_multi.c and exec_block.h run them.
  *
  * Process: workers. Locks: none. Crash: a copy outlives the worker (worker/progress.h).
  */
@@ -17,12 +17,12 @@
 struct multi_command {
     const struct command_row *row;
     int argc;
-    struct resp_arg *argv; /* owned: the arguments, behind them their bytes */
+    struct resp_arg *argv; /* owned: the arguments, followed by their bytes */
     size_t bytes;          /* of that memory */
-    /* cmd_multi.c's */
-    bool behind;      /* something remains to be done for it behind the commit */
-    struct buf reply; /* kept here if the transaction is parted, or was rolled back; */
-    size_t reply_at;  /* else it begins here in the client's replies */
+    /* for cmd_multi.c */
+    bool behind;      /* a part of it runs after the commit */
+    struct buf reply; /* its reply, if the transaction is `parted` or was rolled back */
+    size_t reply_at;  /* else the reply begins at this offset in the client's output */
     uint64_t ns;      /* what its run took */
 };
 
@@ -31,24 +31,24 @@ struct multi {
     int count, room;
     uint64_t any, all; /* flags that some of the rows have, and those that all have */
     size_t bytes;      /* private memory in all */
-    int last_select;   /* 1 + the place of the last command that selects a database; 0: none */
+    int last_select;   /* 1 + the index of the last command that selects a database; 0: none */
     bool aborted;      /* a command could not be queued: EXEC will refuse */
-    /* cmd_multi.c's: of EXEC, which may come again */
-    bool parted;    /* some commands go on behind the commit */
-    bool unchanged; /* what was watched */
-    bool moved;     /* the session is another one now: SELECT, HELLO, AUTH, CLIENT REPLY */
-    int failed;     /* 1 + the place of the command whose error has rolled all back; 0: none */
-    bool committed; /* the others are done; */
-    int finished;   /* and so many of all */
-    uint64_t led;   /* exec_state's when they were, if others must have that; 0: they need not */
+    /* for cmd_multi.c: the state of EXEC, which may run again */
+    bool parted;    /* some commands continue after the commit */
+    bool unchanged; /* no watched key has changed */
+    bool moved;     /* the session has changed: SELECT, HELLO, AUTH, CLIENT REPLY */
+    int failed;     /* 1 + the index of the command whose error has rolled all back; 0: none */
+    bool committed; /* the transaction has committed */
+    int finished;   /* commands that have also finished their part after the commit */
+    uint64_t led;   /* exec_state.led at the commit, if replicas must acknowledge it; else 0 */
 };
 
 /* False: no private memory. */
 bool multi_begin(struct session *s);
-/* Keeps a command for EXEC. False: no private memory. Nothing is kept once something was refused. */
+/* Queues a command for EXEC, unless an earlier one was refused. False: no private memory. */
 bool multi_add(
     struct multi *m, const struct command_row *row, int argc, const struct resp_arg *argv);
-/* The client is no longer in MULTI. */
+/* Frees the queue: the client is no longer in MULTI. */
 void multi_end(struct engine *e, struct session *s);
 
 /* Do some of its commands touch data? The others administer the server. */
@@ -57,10 +57,10 @@ multi_has_data(const struct multi *m)
 {
     return m->any & (CMD_WRITE | CMD_READONLY | CMD_MAY_REPLICATE | CMD_IN_TX);
 }
-/* Of a client in MULTI: the database behind the SELECT that it has queued last. The server has so
- * many databases. EXEC asks again for each command, so a SELECT that will fail does no harm. */
+/* Returns the database of a client in MULTI after its last queued SELECT. `databases` is how many
+ * the server has. EXEC checks each command again, so a SELECT that will fail does no harm. */
 unsigned multi_database(const struct session *s, unsigned databases);
-/* Private memory of what was collected. */
+/* Returns the private memory of the queue. */
 size_t multi_bytes(const struct session *s);
 /* The flags of a request's row; EXEC has those of what it will run too. */
 uint64_t multi_flags(const struct session *s, const struct command_row *row);

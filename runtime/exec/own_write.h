@@ -1,5 +1,5 @@
-/* own_write.h - changes that the server makes by itself: it deletes expired keys, and keys that
- * make room.
+/* own_write.h - transactions that the server runs without a client, to delete expired keys and to
+ * evict.
  *
  *     struct cmd c;
  *     if (own_write_begin(&c, e, &shard, 1, patience_us))
@@ -19,8 +19,8 @@
 #include "runtime/call/cmd.h"
 
 /* Begins a transaction that holds these shards (ascending), or all, and may use the reserve of
- * memory. It waits patience_us for each lock; SHM_LOCK_PATIENT: as long as it takes. False: nothing
- * was begun. */
+ * memory. It waits patience_us for each lock; SHM_LOCK_PATIENT: as long as it takes. False: no
+ * transaction has begun. */
 #define OWN_WRITE_ALL UINT32_MAX
 bool own_write_begin(
     struct cmd *c, struct engine *e, const uint16_t *shards, unsigned n, uint32_t patience_us);

@@ -1,8 +1,8 @@
 /* refusal_text.c - see refusal_text.h.
  *
  * The state of the server decides, by the conditions of the checks. Only one thing cannot be read
- * from it: whether the clients' next values fit into what is left. So while no key may go, memory
- * that is more than half full also counts as full for a moment after a write did not fit.
+ * from it: whether the clients' next values fit into what is left. So while no key can be evicted,
+ * memory that is more than half full also counts as full for a moment after a write did not fit.
  */
 #include "runtime/exec/refusal_text.h"
 
@@ -124,7 +124,7 @@ snapshot_text(const struct engine *e, char text[REFUSAL_TEXT_MAX])
 void
 refusal_text(const struct engine *e, enum refusal_limit limit, char text[REFUSAL_TEXT_MAX])
 {
-    int error = (int)atomic_load(&e->control->persist.aof_errno); /* 0: it was so a moment ago */
+    int error = (int)atomic_load(&e->control->persist.aof_errno); /* 0: the error is over */
     const struct shm_header_sh *h = e->region->header;
     char most[32], got[32];
     size_text(atomic_load(&h->allowed_extents) * SHM_EXTENT_BYTES, most);

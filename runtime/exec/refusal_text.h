@@ -1,6 +1,7 @@
-/* refusal_text.h - is a limit of memory or disk met now, and how is it raised?
+/* refusal_text.h - tells whether a limit of memory or disk is reached now, and words the cause and
+ * the remedy.
  *
- * The same answer for the log, MEMORY DOCTOR and the status page. Process: all with an engine.
+ * The log, MEMORY DOCTOR and the status page all use these texts. Process: all with an engine.
  * Locks: none. Fails: never; what does not fit is cut.
  */
 #ifndef KVSTASH_EXEC_REFUSAL_TEXT_H

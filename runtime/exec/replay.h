@@ -3,8 +3,8 @@
  *
  * Loader and replica share these rules, so that both take the same forms and see the same failures.
  *
- * 1. Such a command has been accepted once. Where its form is one that no client may send, or its
- *    writer had other limits, the command asks replay_is() and takes it.
+ * 1. Such a command has been accepted once. If it has a form that no client may send, or its writer
+ *    had other limits, the command checks replay_is() and accepts it.
  * 2. It has failed only if its whole reply is an error. An error inside an array is the result for
  *    one item (BF.MADD on a full filter), and its writer had the same result.
  * 3. It means what it meant to its writer. That differs between kv-stash and Redis for some JSON
@@ -36,7 +36,7 @@ replay_string_max(const struct cmd *c)
     return replay_is(c) ? SHM_BLOB_MAX : cmd_bulk_max(c);
 }
 
-/* May the command take a value of so many bytes to another shard without a copy? A replica or a
+/* May the command take a value of `bytes` bytes to another shard without a copy? A replica or a
  * loader has other keys in that value's shard. It may have to copy, and cannot refuse. */
 bool replay_could_copy(const struct cmd *c, uint64_t bytes);
 
@@ -48,7 +48,7 @@ replay_has_cluster_limits(const struct cmd *c)
     return c->engine->cluster && !c->tx->bare;
 }
 
-/* Says who wrote the commands that this process replays from now on. At first it is kv-stash. */
+/* Sets who wrote the commands that this process replays from now on. At first it is kv-stash. */
 void replay_set_from_redis(bool from_redis);
 /* Is the command replayed, and has a kv-stash of any version written it? */
 bool replay_is_from_kvstash(const struct cmd *c);

@@ -1,4 +1,4 @@
-/* sampling.c - which requests are looked at closely (see sampling.h). */
+/* sampling.c - see sampling.h. */
 #include "runtime/exec/sampling.h"
 
 #include <math.h>
@@ -13,19 +13,20 @@
 #include "runtime/observe/trace_ring.h"
 #include "runtime/server/engine.h"
 
-/* ---- chance ---------------------------------------------------------------------------------- */
+/* ---- drawing samples ------------------------------------------------------------------------- */
 
-/* Up to the next sample: even between 1 and twice the mean, so that no rhythm of requests meets the
- * samples' own. */
+/* Draws the distance to the next sample, uniformly between 1 and twice the mean, so that no period
+ * in the requests can match that of the samples. */
 static uint64_t
-draw(struct request_state *q, int64_t mean)
+draw_log_distance(struct request_state *q, int64_t mean)
 {
     return mean > 0 ? 1 + rand_below(&q->random, 2 * (uint64_t)mean - 1) : UINT64_MAX;
 }
 
-/* The same for one of 2^32 / chance: as far as independent throws of dice would let it be. */
+/* The same for traces, with probability chance / 2^32: a geometric distribution, as if each request
+ * were drawn by itself. */
 static uint64_t
-draw_trace(struct request_state *q)
+draw_trace_distance(struct request_state *q)
 {
     double p = (double)q->chance / 4294967296.0;
     double u = (double)(rand_next(&q->random) >> 11) / 9007199254740992.0; /* 0 up to 1 */
@@ -35,14 +36,14 @@ draw_trace(struct request_state *q)
 }
 
 static void
-count_on(struct request_state *q)
+start_countdown(struct request_state *q)
 {
     q->left = q->step = q->log_left < q->trace_left ? q->log_left : q->trace_left;
 }
 
-/* Takes off what was counted since the last sample. */
+/* Subtracts the requests since the last sample. */
 static void
-count_down(struct request_state *q)
+subtract_counted(struct request_state *q)
 {
     uint64_t counted = q->step - q->left;
     if (q->log_left != UINT64_MAX)
@@ -63,40 +64,40 @@ sampling_refresh(struct engine *e)
     if (q->left != 0 && same_log && same)
         return;
     bool first = q->left == 0;
-    count_down(q);
+    subtract_counted(q);
     q->log_sample = log_sample;
     q->chance = chance;
     q->traces = traces;
     if (first || !same_log)
-        q->log_left = draw(q, log_sample);
+        q->log_left = draw_log_distance(q, log_sample);
     if (first || !same)
-        q->trace_left = draw_trace(q);
-    count_on(q);
+        q->trace_left = draw_trace_distance(q);
+    start_countdown(q);
 }
 
-/* One of the samples is there: which? */
+/* A sample is due. Returns its notes, and draws the next one. */
 static uint32_t
 take_samples(struct request_state *q)
 {
     uint32_t notes = 0;
-    count_down(q);
+    subtract_counted(q);
     if (q->log_left == 0) {
-        q->log_left = draw(q, q->log_sample);
+        q->log_left = draw_log_distance(q, q->log_sample);
         notes |= REQUEST_SAMPLED;
     }
     if (q->trace_left == 0) {
-        q->trace_left = draw_trace(q);
+        q->trace_left = draw_trace_distance(q);
         notes |= REQUEST_TRACED;
     }
-    count_on(q);
+    start_countdown(q);
     return notes;
 }
 
 /* ---- one request ----------------------------------------------------------------------------- */
 
-/* It was begun before, and comes again. */
+/* Restores the notes of a request that runs again. */
 static void
-go_on(struct request_now *now, struct request_next *next)
+resume_request(struct request_now *now, struct request_next *next)
 {
     now->notes |= next->again.notes;
     now->id = next->again.id;
@@ -114,10 +115,10 @@ sampling_begin(struct engine *e, struct session *s)
     account_alone(e);
     now->tried = ticks_now(e->control->ns_per_tick);
     now->lock_ns = e->tx.lock_wait_ns;
-    now->notes |= REQUEST_NAMED | (samples & REQUEST_SAMPLED); /* so it will be ended */
+    now->notes |= REQUEST_NAMED | (samples & REQUEST_SAMPLED); /* so that sampling_end is called */
     s->next.fresh = false;
     if (s->next.again.notes) {
-        go_on(now, &s->next);
+        resume_request(now, &s->next);
         return;
     }
     now->begun = now->tried;
@@ -125,9 +126,9 @@ sampling_begin(struct engine *e, struct session *s)
     trace_begin(e, s, samples & REQUEST_TRACED);
 }
 
-/* What the session keeps was for one request: it is gone with it. */
+/* Clears a trace that was set for one request only. */
 static void
-use_up(struct session *s)
+clear_single_trace(struct session *s)
 {
     if (s->next.once && !s->next.fresh && !s->multi)
         memset(&s->next, 0, sizeof s->next);
@@ -152,7 +153,7 @@ sampling_end(struct engine *e, struct session *s, int argc, const struct resp_ar
             trace_end(e, s, row, out, mark);
         if (e->exec.request.log_sample > 0 && (now->notes & REQUEST_LOGGED))
             request_log(e, s, row, argc, argv, out, mark);
-        use_up(s);
+        clear_single_trace(s);
     }
     account_together(e);
     *now = (struct request_now){.session = now->session};

@@ -1,6 +1,6 @@
 /* ttl_rule.h - gives written keys the default and the maximum time to live of database-ttl.
  *
- *     ttl_rule_look      between transactions: takes over the parameter
+ *     ttl_rule_look      between transactions: reads the parameter
  *     ttl_rule_note      from keyspace_changed: adds the key to a list in private memory
  *     ttl_rule_apply     before the commit: sets the expiries, and logs a PEXPIREAT for each
  *
@@ -19,7 +19,7 @@
 
 #include "runtime/exec/keyspace.h"
 
-/* ttl_rule_look's own. */
+/* Only for ttl_rule_look. */
 void ttl_rule_read(struct engine *e);
 /* Updates the rules, and EVENTS_TTL_RULE in exec_state.events. May take CONFIG. A process that
  * holds locks keeps the rules that it has. */
@@ -35,7 +35,7 @@ void ttl_rule_note(struct cmd *c, const struct key_ref *key);
 /* Applies the rules to the keys that the transaction has noted since the last call. Their writes
  * must be logged already. */
 void ttl_rule_apply(struct cmd *c);
-/* ttl_rule_finish's own. */
+/* Only for ttl_rule_finish. */
 void ttl_rule_finish_noted(struct cmd *c);
 /* The same as ttl_rule_apply, if the commit follows. It empties the list. */
 static inline void
@@ -45,7 +45,7 @@ ttl_rule_finish(struct cmd *c)
         ttl_rule_finish_noted(c);
 }
 
-/* For a savepoint: what the transaction under way has noted so far, and the return to that. */
+/* For a savepoint: remember how much the running transaction has noted, and return to that. */
 struct ttl_rule_mark {
     size_t noted, applied;
 };
