@@ -5,7 +5,7 @@
 
 /* A type_at's due. The database counts expiries of members when a key gets the value. */
 static bool
-due(struct type_at *v, int64_t when_ms)
+set_members_due(struct type_at *v, int64_t when_ms)
 {
     xassert(v->entry->flags & SHM_ENTRY_MEMBER_TTL);
     memcpy(shm_entry_value(v->entry) + SHM_ENTRY_DUE_AT, &when_ms, sizeof when_ms);
@@ -14,7 +14,7 @@ due(struct type_at *v, int64_t when_ms)
 
 /* A type_at's grow. */
 static struct shm_entry_sh *
-grow(struct type_at *v, unsigned encoding, size_t vlen)
+grow_entry(struct type_at *v, unsigned encoding, size_t vlen)
 {
     const unsigned flags = type_hash_encoding_is_timed(v->type, encoding) ? SHM_ENTRY_MEMBER_TTL
                                                                           : 0;
@@ -28,7 +28,7 @@ grow(struct type_at *v, unsigned encoding, size_t vlen)
     v->entry = shm_at(v->region, off);
     shm_entry_build(v->entry, v->type, encoding, flags, (uint32_t)epoch, "", 0, vlen, -1);
     if (flags)
-        due(v, due_ms);
+        set_members_due(v, due_ms);
     return v->entry;
 }
 
@@ -42,8 +42,8 @@ apart_value_open(struct shm_apart *a, struct cmd *c, const struct key_ref *to, u
     keyspace_new_value(c, &new, type, v);
     v->region = &a->region;
     v->tx = &a->tx;
-    v->grow = grow;
-    v->due = due;
+    v->grow = grow_entry;
+    v->due = set_members_due;
     v->arg = NULL;
     return true;
 }

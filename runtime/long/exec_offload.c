@@ -12,9 +12,9 @@
 #define STUCK_NS (10 * LONG_NS) /* work that ends by then does not queue behind stuck workers */
 #define FEW_CALLS 4
 
-/* True: the request comes again in another process. */
+/* True: the request runs again in another process. */
 static bool
-moves(struct cmd *c)
+move_request(struct cmd *c)
 {
     const struct engine_hooks *h = &c->engine->hooks;
     if (!h->offload || c->tx->final || !h->offload(h->arg, c->session))
@@ -30,10 +30,10 @@ has_passed_watch(const struct session *s)
     return s && s->watch && s->multi && s->multi->unchanged;
 }
 
-/* The one decision about a request that has proved slow: it moves, waits for its turn, or goes on
- * to its end. True: it comes again. */
+/* Decides once about a request that has proved slow: it moves, waits for its turn, or runs to its
+ * end. True: it runs again. */
 static bool
-gives_way(struct cmd *c)
+yield_slow_request(struct cmd *c)
 {
     struct engine *e = c->engine;
     const struct session *s = long_queue_session(e);
@@ -41,7 +41,7 @@ gives_way(struct cmd *c)
         return false;
     /* Others have got BUSY for a slow_script, and SCRIPT KILL must find it where it is. */
     const bool stays = c->tx->final || e->exec.slow_script || has_passed_watch(s);
-    if (!stays && !e->exec.reads_long && moves(c))
+    if (!stays && !e->exec.reads_long && move_request(c))
         return true;
     if (!stays && c->session == s && c->tx->nlocked > 0)
         return !long_queue_take_turn(e);
@@ -57,13 +57,13 @@ exec_offload_large(struct cmd *c, uint64_t elements)
     if (c->engine->exec.reads_long && c->copy != CMD_COPY_NONE)
         return false; /* nobody waits for it: it has no locks */
     if (c->engine->exec.reads_long && !stored_may_wait(c, elements))
-        return !long_read_begin(c) || gives_way(c);
+        return !long_read_begin(c) || yield_slow_request(c);
     if (c->engine->exec.reads_long) {
         c->stores_apart = true;
         c->tx->want = SHM_WANT_OFFLOAD;
         return true;
     }
-    return gives_way(c);
+    return yield_slow_request(c);
 }
 
 bool
@@ -100,7 +100,7 @@ exec_offload_slow(struct cmd *c, struct exec_timer *t)
         return false;
     }
     t->is_decided = true;
-    return gives_way(c);
+    return yield_slow_request(c);
 }
 
 void
@@ -116,5 +116,5 @@ exec_offload_end(struct cmd *c, struct exec_timer *t)
 bool
 exec_offload_back(struct cmd *c)
 {
-    return c->engine->exec.reads_long && c->tx->want == SHM_WANT_NOTHING && moves(c);
+    return c->engine->exec.reads_long && c->tx->want == SHM_WANT_NOTHING && move_request(c);
 }

@@ -1,11 +1,12 @@
-/* exec_offload.h - is a command so long that the worker's other clients should not wait for it?
+/* exec_offload.h - decides whether a command is long enough to move to an offload worker, so that
+ * the worker's other clients need not wait.
  *
- * Some commands touch as many elements as their keys hold, or as they ask for. Before such a one runs,
- * with its locks taken and its keys known, row->touches tells how many that will be now; or the
- * command counts them while it runs (cmd_step). From
- * EXEC_LONG_ELEMENTS on another process is to run it: tx->want is SHM_WANT_OFFLOAD, all is undone,
- * and the request comes again there (engine_hooks.offload, worker/offload.h).
- * That process begins a reading command as long_read.h tells.
+ * Some commands touch as many elements as their keys hold, or as they ask for. Before such a
+ * command runs, with its locks taken and its keys known, row->touches estimates their number; or
+ * the command counts them while it runs (cmd_step). From EXEC_LONG_ELEMENTS on, tx->want becomes
+ * SHM_WANT_OFFLOAD, exec undoes the command, and the request runs again in an offload worker
+ * (engine_hooks.offload, worker/offload.h). That process runs a reading command as long_read.h
+ * describes.
  *
  * A script or a transaction moves as a whole: if it calls such a command, or if it has become slow
  * (exec_timer.h). It may have written by then; the undo takes about as long as the writes did.
@@ -20,7 +21,7 @@
 #include "runtime/long/exec_threshold.h"
 #include "runtime/long/exec_timer.h"
 
-/* A command is about to touch so many elements. True: it is not to go on, but to return, and comes again;
+/* The command is about to touch `elements` elements. True: it must return, and will run again;
  * tx->want says why. */
 bool exec_offload_large(struct cmd *c, uint64_t elements);
 
@@ -29,14 +30,15 @@ bool exec_offload_large(struct cmd *c, uint64_t elements);
 bool exec_offload_begin(struct cmd *c);
 /* The same while it runs, whenever its timer is due. */
 bool exec_offload_slow(struct cmd *c, struct exec_timer *t);
-/* It has run to its end. If it was slow, the client's next one is expected to be so too. */
+/* Call it when the script or transaction has finished. If it was slow, the client's next one is
+ * expected to be slow too. */
 void exec_offload_end(struct cmd *c, struct exec_timer *t);
 
-/* The same for a command that is about to wait for data, which it does not do in an offload worker
- * if its connection can go back. */
+/* Moves a command that is about to block out of the offload worker, if its connection can go back.
+ * True: it must return. */
 bool exec_offload_back(struct cmd *c);
 
-/* exec_offload_large for a command that finds out while it walks and is at element number n. */
+/* exec_offload_large for a command that counts while it walks, and is at element number n. */
 static inline bool
 exec_offload_at(struct cmd *c, uint64_t n)
 {

@@ -1,4 +1,4 @@
-/* exec_threshold.h - from which size on a command counts as long (exec_offload.h).
+/* exec_threshold.h - the sizes and times from which a command counts as long (exec_offload.h).
  *
  * Every threshold of long commands goes through EXEC_THRESHOLD. In a build with crash points, the
  * environment variable KVSTASH_TEST_LONG=N makes a command long from N elements on, and lowers the

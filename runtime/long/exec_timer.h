@@ -1,9 +1,8 @@
-/* exec_timer.h - measures how much a script or a transaction has worked (exec_offload.h).
+/* exec_timer.h - measures the processor time of a script or a transaction (exec_offload.h).
  *
- * The measure is processor time. Elapsed time would also count the wait for a
- * core, so a loaded machine would undo short work and run it twice. Reading the processor time
- * takes a system call, so the caller reads the cheap tick counter and checks only at intervals.
- * Short work ends before its first check.
+ * Elapsed time would also count the wait for a core, so a loaded machine would undo short work and
+ * run it twice. Reading the processor time takes a system call, so the caller reads the cheap tick
+ * counter and checks only at intervals. Short work ends before its first check.
  *
  * Process: any that runs commands. Locks: none.
  */
@@ -20,7 +19,7 @@ struct exec_timer {
     int64_t checked_cpu_ns; /* processor time at the last check; 0 before the first one */
     int64_t used_ns;        /* from the first check to the last one */
     int64_t longest_ns;     /* the most between two checks, or before the first one */
-    bool is_decided;        /* exec_offload.c's: the work has proved slow, and goes on here */
+    bool is_decided; /* for exec_offload.c: the work has proved slow, and stays in this process */
 };
 
 static inline struct exec_timer

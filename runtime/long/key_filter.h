@@ -1,6 +1,7 @@
-/* key_filter.h - a set of keys that has one size for any number of them (long_queue.h).
+/* key_filter.h - a Bloom filter of keys, with a fixed size for any number of them (long_queue.h).
  *
- * Two sets that have a key in common always overlap; two others seldom do. A key is its position.
+ * Two sets that have a key in common always overlap; two others seldom do. It identifies a key by
+ * its position.
  *
  * Process: any. Locks: none.
  */

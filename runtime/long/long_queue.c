@@ -14,7 +14,7 @@
 #include "shm/shm_proc.h"
 #include "shm/index/shm_table.h"
 
-#define PLACES 16u /* tickets that a process shows */
+#define PLACES 16u /* tickets that a process can publish */
 #define NO_PLACE PLACES
 #define STREAM_NUMBER 1u /* the replicator's; clients' numbers are higher */
 #define SNAPSHOT_TURN_MIN_NS 10000000
@@ -29,8 +29,8 @@ struct shard_set {
 };
 
 /* Only the owning process writes a place. Another process may read it in the middle of a change:
- * then one request waits a millisecond in vain, or begins out of turn. Locks and marks keep the
- * data right all the same. */
+ * then one request waits a millisecond in vain, or begins out of turn. Locks and marks still keep
+ * the data correct. */
 struct place_sh {
     _Atomic uint64_t number; /* 0: the place is free */
     struct shard_set shards;
@@ -49,7 +49,7 @@ struct places_sh {
 };
 
 /* The persister writes it, and others read it like a place. It expires, so a persister that dies or
- * waits for the disk holds nobody back. */
+ * waits for the disk delays nobody. */
 struct snapshot_ticket_sh {
     _Atomic int64_t until_ns; /* monotonic */
     _Atomic uint64_t number;
@@ -68,9 +68,9 @@ struct long_ticket {
     uint64_t number; /* 0: it is not in the queue, and only keeps `past` */
     struct ticket_keys keys;
     struct shard_set shards; /* the last try has waited for these */
-    struct shard_set wanted; /* the same of the try under way */
+    struct shard_set wanted; /* the same for the current try */
     unsigned place;          /* NO_PLACE: it is in `hidden` */
-    bool waits;              /* the try under way has ended with long_queue_wait */
+    bool waits;              /* the current try has ended with long_queue_wait */
     bool slow;               /* it lets older tickets have its shards first */
     bool holds;              /* it is its process's holder */
     struct rerun_past past;
@@ -176,7 +176,7 @@ places_of(const struct control_sh *c, unsigned slot)
     return piece_of(c, slot)->place;
 }
 
-/* Shows the ticket, or what was added to it, if it has a place. */
+/* Publishes the ticket, or what was added to it, if it has a place. */
 static void
 publish_ticket(const struct engine *e, const struct long_ticket *t)
 {
@@ -185,7 +185,8 @@ publish_ticket(const struct engine *e, const struct long_ticket *t)
     struct place_sh *p = &places_of(e->control, e->slot)[t->place];
     p->keys = t->keys;
     p->shards = t->shards;
-    atomic_store(&p->number, t->number); /* pairs with the loads of those who look for turns */
+    /* pairs with the loads of processes that check their turn */
+    atomic_store(&p->number, t->number);
 }
 
 static void
@@ -237,7 +238,7 @@ long_queue_has_tickets(const struct control_sh *c, unsigned slot)
 }
 
 static bool
-takes_part(const struct engine *e, unsigned slot)
+has_live_tickets(const struct engine *e, unsigned slot)
 {
     return long_queue_has_tickets(e->control, slot) && !shm_proc_is_dead(e->region, slot);
 }
@@ -295,7 +296,7 @@ long_queue_has_turn(const struct cmd *c)
 {
     const struct engine *e = c->engine;
     for (unsigned slot = 0; slot < e->region->nslots; slot++)
-        if (takes_part(e, slot) &&
+        if (has_live_tickets(e, slot) &&
             has_older_conflict(places_of(e->control, slot), c->session->ticket))
             return false;
     return true;
@@ -326,10 +327,10 @@ long_queue_session(const struct engine *e)
 
 /* Does slow work with a number below this one hold one of these shards? */
 static bool
-is_held(const struct engine *e, const struct shard_set *shards, uint64_t below)
+is_held_by_slow_work(const struct engine *e, const struct shard_set *shards, uint64_t below)
 {
     for (unsigned slot = 0; slot < e->control->workers; slot++) {
-        if (!takes_part(e, slot))
+        if (!has_live_tickets(e, slot))
             continue;
         const struct holder_sh *h = &piece_of(e->control, slot)->holder;
         uint64_t number = atomic_load(&h->number);
@@ -345,22 +346,22 @@ is_snapshot_older(const struct engine *e, uint64_t own, const struct shard_set *
     const struct snapshot_ticket_sh *t = &queue_of(e->control)->snapshot;
     const uint64_t number = atomic_load(&t->number);
     return number < own && shards_overlap(&t->shards, shards) &&
-        clock_ns() < atomic_load(&t->until_ns) && !is_held(e, &t->shards, number);
+        clock_ns() < atomic_load(&t->until_ns) && !is_held_by_slow_work(e, &t->shards, number);
 }
 
 /* A request that still waits for older slow work does not count. It would gain nothing, and one
- * DBSIZE behind a long script would stop the slow work on all other keys. */
+ * DBSIZE that waits for a long script would stop the slow work on all other keys. */
 static bool
 has_older_waiter(const struct engine *e, uint64_t own, const struct shard_set *shards)
 {
     for (unsigned slot = 0; slot < e->control->workers; slot++) {
-        if (!takes_part(e, slot))
+        if (!has_live_tickets(e, slot))
             continue;
         const struct place_sh *places = places_of(e->control, slot);
         for (const struct place_sh *p = places; p < places + PLACES; p++) {
             uint64_t number = atomic_load(&p->number);
             if (number != 0 && number < own && shards_overlap(&p->shards, shards) &&
-                !is_held(e, &p->shards, number))
+                !is_held_by_slow_work(e, &p->shards, number))
                 return true;
         }
     }
@@ -371,9 +372,9 @@ bool
 long_queue_is_due(const struct engine *e, const struct session *s)
 {
     const struct long_ticket *t = s->ticket;
-    if (!t || e->exec.busy) /* beside a script it gets BUSY */
+    if (!t || e->exec.busy) /* during a busy script it gets BUSY */
         return true;
-    return !is_held(e, &t->shards, UINT64_MAX) &&
+    return !is_held_by_slow_work(e, &t->shards, UINT64_MAX) &&
         !(t->slow && has_older_waiter(e, t->number, &t->shards));
 }
 
@@ -410,7 +411,7 @@ long_queue_hold(struct engine *e)
         return;
     struct holder_sh *h = &piece_of(e->control, e->slot)->holder;
     h->shards = shards_among(e, e->tx.locked, e->tx.nlocked);
-    atomic_store(&h->number, t->number); /* pairs with the load in is_held */
+    atomic_store(&h->number, t->number); /* pairs with the load in is_held_by_slow_work */
     t->holds = true;
 }
 
@@ -486,7 +487,7 @@ long_queue_snapshot_turn(const struct engine *e, unsigned shard, int64_t *waits_
     const int64_t now_ns = clock_ns();
     if (shard == LONG_QUEUE_ALL_SHARDS)
         memset(&shards, 0xff, sizeof shards);
-    const bool waits = is_held(e, &shards, UINT64_MAX);
+    const bool waits = is_held_by_slow_work(e, &shards, UINT64_MAX);
     if (waits && *waits_since_ns == 0) {
         *waits_since_ns = now_ns;
         atomic_store(&t->number, draw_number(e));
@@ -518,7 +519,7 @@ long_queue_past(struct session *s)
     return t ? &t->past : NULL;
 }
 
-/* Of the processes that are no workers, only the replicator has places. */
+/* Besides the workers, only the replicator has places. */
 static bool
 has_places(const struct engine *e)
 {

@@ -1,7 +1,8 @@
-/* long_queue.h - slow requests, and the requests that wait for them, take turns.
+/* long_queue.h - a queue of tickets that orders slow requests and the requests that wait for them,
+ * so that none starves.
  *
  * A long command marks its keys, and a writer that meets a mark is undone and runs again later
- * (long_read.h). Marks keep the data right. This module decides who comes next:
+ * (long_read.h). Marks keep the data correct. This module decides who comes next:
  *
  *   1. A request takes a ticket when it is about to mark keys, when it has met a mark, or when it
  *      finds a lock busy while a long command runs. The ticket has a number, names all the
@@ -17,23 +18,24 @@
  *   5. A snapshot takes a ticket too, when slow work holds a shard that it needs.
  *
  * So the oldest ticket waits only for the long commands that already run, and nobody starves. Short
- * commands never wait for a ticket. (The numbers are no log sequence numbers, which older code calls
- * tickets too.)
+ * commands never wait for a ticket. (The numbers are not log sequence numbers, which older code
+ * calls tickets too.)
  *
- * A leader's stream comes before a follower's clients: the replicator's ticket is older than all
+ * A primary's stream comes before a replica's clients: the replicator's ticket is older than all
  * others, and the replicator keeps it until it has run all that has arrived.
  *
  * A request keeps its ticket only while it runs, or waits for a lock, a mark or its turn. If it
- * waits for anything else (memory, CLIENT PAUSE, an offload worker), it gives up its number, so that
- * long commands do not wait for that too. A client that leaves drops its ticket.
+ * waits for anything else (memory, CLIENT PAUSE, an offload worker), it gives up its number, so
+ * that long commands do not wait for that too. A client that disconnects drops its ticket.
  *
  * A ticket holds its keys in Bloom filters, so it has one size for any number of keys. It ignores
- * databases. A false conflict only makes a long command wait for an older request. A process shows
- * its oldest tickets in the control page, and the next one as soon as it drops one of them.
+ * databases. A false conflict only makes a long command wait for an older request. A process
+ * publishes its oldest tickets in the control page, and the next one as soon as it drops one of
+ * them.
  *
  * Process: workers and the replicator. Locks: none. A request names its keys under their shards'
- * locks before it marks them, so two conflicting long commands see each other. Crash: the tickets
- * of a dead process count for nothing, and its successor removes them. The master kills a process
+ * locks before it marks them, so two conflicting long commands see each other. Crash: other
+ * processes ignore a dead one's tickets, and its successor removes them. The master kills a process
  * that has tickets and makes no progress (master/supervise/watchdog.h).
  */
 #ifndef KVSTASH_EXEC_LONG_QUEUE_H
@@ -42,7 +44,7 @@
 #include "runtime/call/cmd.h"
 #include "runtime/long/rerun.h"
 
-/* In the place of a key's position: the keys that KEYS or SORT BY find by their names. */
+/* Stands for the keys that KEYS or SORT BY find by a pattern, instead of a key's position. */
 #define LONG_QUEUE_PATTERNS UINT64_MAX
 
 /* ---- for long commands ---- */
@@ -67,7 +69,7 @@ void long_queue_note_all_marks(void);
  *
  * "The request" is the client's request that runs now. In a process without one these do nothing. */
 
-/* Its session, also while it serves a blocked client. NULL: there is no such request. */
+/* Returns its session, also while it serves a blocked client. NULL: there is no such request. */
 struct session *long_queue_session(const struct engine *e);
 /* The request could not get all of these locks, whose ids ascend. */
 void long_queue_note_shards(struct engine *e, const uint16_t *ids, unsigned n);
@@ -78,9 +80,9 @@ void long_queue_hold(struct engine *e);
 bool long_queue_take_turn(struct engine *e);
 /* The session's request was undone, and holds no shard any more. */
 void long_queue_release(const struct engine *e, const struct session *s);
-/* The request has marks, and lets others have its shards from now on. */
+/* The request has marks, and releases its shards between steps from now on. */
 void long_queue_share(struct engine *e);
-/* Says whether the session's next script or transaction is likely to be slow. */
+/* Sets whether the session's next script or transaction is likely to be slow. */
 void long_queue_expect_slow(struct session *s, bool is_slow);
 /* Is that expected, or has an earlier try of its request proved slow? */
 bool long_queue_is_slow(const struct session *s);
@@ -96,8 +98,9 @@ enum long_queue_turn {
     LONG_QUEUE_WAITS,     /* slow work holds the shard */
     LONG_QUEUE_HAS_TURN,  /* new slow work leaves the shard alone, for 250 ms at most */
 };
-/* The snapshot needs this shard next, or all. It calls this before each try; without further calls
- * its ticket expires. The caller sets *waits_since_ns to 0 at first, and keeps it between calls. */
+/* Asks for the shard that the snapshot needs next, or for all. The snapshot calls this before each
+ * try; without further calls its ticket expires. The caller sets *waits_since_ns to 0 at first, and
+ * keeps it between calls. */
 enum long_queue_turn long_queue_snapshot_turn(
     const struct engine *e, unsigned shard, int64_t *waits_since_ns);
 /* The snapshot needs no more shards. */
@@ -105,19 +108,19 @@ void long_queue_snapshot_leave(const struct engine *e);
 
 /* ---- for exec ---- */
 
-/* What the session's request keeps between its runs; zero at first, and valid until the request
- * ends. NULL: no private memory. */
+/* Returns the state that the session's request keeps between its runs; zero at first, and valid
+ * until the request ends. NULL: no private memory. */
 struct rerun_past *long_queue_past(struct session *s);
 
 /* This try of request c has ended with SHM_WANT_LOCK. It takes a ticket if it has met a mark or a
  * busy shard, or if any process has marks now (has_marks), and keeps it for the next try. */
 void long_queue_wait(struct cmd *c, bool has_marks);
-/* After each try of a session that has a ticket: the ticket leaves the queue, unless the request
- * comes again and has called long_queue_wait. */
+/* Call it after each try of a session that has a ticket. The ticket leaves the queue, unless the
+ * request runs again and has called long_queue_wait. */
 void long_queue_end_try(struct engine *e, struct session *s, bool comes_again);
 /* The session's request will not run again: drops its ticket, if it has one. */
 void long_queue_leave(struct engine *e, struct session *s);
-/* Does the process of this slot show tickets? */
+/* Has the process of this slot published tickets? */
 bool long_queue_has_tickets(const struct control_sh *c, unsigned slot);
 
 #endif

@@ -16,27 +16,27 @@
 #include "shm/index/shm_table.h"
 #include "runtime/value/type_string.h"
 
-#define STEPS EXEC_THRESHOLD(7u) /* small steps between two looks at the clock */
-/* How long the locks are held if nobody sleeps for one. Who has not waited long enough to sleep
- * tries again each millisecond. */
+#define STEPS EXEC_THRESHOLD(7u) /* small steps between two reads of the clock */
+/* How long the locks are held if no process sleeps on one. A process that has not waited long
+ * enough to sleep tries again each millisecond. */
 #define MOST_NS EXEC_THRESHOLD(1000000)
-#define REST_NS 1000 /* that others have them at least; the kernel makes some 50 us of it */
+#define REST_NS 1000 /* the shortest break; the kernel makes some 50 us of it */
 #define SLOT_WORDS ((SHM_SLOTS_MAX + 63) / 64)
 
 _Static_assert(SLOT_WORDS == 2, "long_read_any looks at two words");
 
 #define CHANGED_KEPT (64u << 10)
 #define PREFIXES 8u
-#define PREFIX_BYTES 32u /* of a longer one these count */
+#define PREFIX_BYTES 32u /* a longer prefix is cut */
 #define NOTES 600u       /* keys that others create or delete while they have the locks */
 
-/* How names begin. */
+/* A prefix of key names. */
 struct prefix {
     uint32_t len;
     char bytes[PREFIX_BYTES];
 };
 
-/* Class S, of each worker and the replicator: what it reads, or has read last. */
+/* Class S. The marks of a worker or the replicator, from its current or last long read. */
 struct long_read_sh {
     uint32_t db;
     uint32_t count;
@@ -46,30 +46,30 @@ struct long_read_sh {
      * writer holds its shard, and the reader takes them when it has all shards again. */
     _Atomic uint32_t noted;
     uint64_t note[NOTES];
-    /* It also reads the keys whose names begin so. */
+    /* It also reads the keys with these prefixes. */
     uint32_t prefixes;
     struct prefix prefix[PREFIXES];
 };
 
-static struct buf changed;                /* the same, since this process's command began */
-static int64_t ends_ms = SHM_ENTRY_NEVER; /* the first that it reads expires then; wall clock */
+static struct buf changed; /* the noted positions since this process's command began */
+static int64_t ends_ms = SHM_ENTRY_NEVER; /* the earliest expiry of what it reads; wall clock */
 
-struct shared {
-    _Atomic uint64_t readers[SLOT_WORDS]; /* a bit for each slot whose process reads so */
-    struct long_read_sh replicator;       /* what it reads: no worker, and there is one */
+struct long_readers_sh {
+    _Atomic uint64_t readers[SLOT_WORDS]; /* a bit for each slot whose process has marks */
+    struct long_read_sh replicator;       /* it has no worker's piece, and there is only one */
 };
 
 static struct long_read_sh *
-read_by(const struct control_sh *c, unsigned slot)
+marks_of_slot(const struct control_sh *c, unsigned slot)
 {
-    struct shared *all = part_shared(c, PART_long_read);
+    struct long_readers_sh *all = part_shared(c, PART_long_read);
     return slot < c->workers ? part_of_worker(c, PART_long_read, slot) : &all->replicator;
 }
 
 static _Atomic uint64_t *
 readers_of(const struct control_sh *c)
 {
-    struct shared *all = part_shared(c, PART_long_read);
+    struct long_readers_sh *all = part_shared(c, PART_long_read);
     return all->readers;
 }
 
@@ -86,7 +86,7 @@ set_reader(struct engine *e, bool reads)
 
 /* The last owner of the slot may have died while it read. */
 static void
-inherit(struct engine *e)
+inherit_marks(struct engine *e)
 {
     set_reader(e, false);
 }
@@ -105,7 +105,7 @@ open_part(struct engine *e)
 {
     e->exec.long_readers = readers_of(e->control);
     if (e->slot >= e->control->workers)
-        inherit(e);
+        inherit_marks(e);
     return true;
 }
 
@@ -136,26 +136,26 @@ prefix_of(const struct resp_arg *name)
     return p;
 }
 
-/* n: PREFIX_BYTES of a longer name are enough. */
+/* The first PREFIX_BYTES of a longer name are enough. */
 static bool
-begins(const char *name, size_t n, const struct prefix *p)
+has_prefix(const char *name, size_t n, const struct prefix *p)
 {
     return n >= p->len && memcmp(name, p->bytes, p->len) == 0;
 }
 
-/* Does it read this key for its name? */
+/* Does the key match a marked prefix? */
 static bool
 has_name(const struct long_read_sh *l, unsigned db, const char *name, size_t n)
 {
     uint32_t prefixes = l->prefixes < PREFIXES ? l->prefixes : PREFIXES;
     for (unsigned i = 0; i < prefixes && l->db == db; i++)
-        if (begins(name, n, &l->prefix[i]))
+        if (has_prefix(name, n, &l->prefix[i]))
             return true;
     return false;
 }
 
 static bool
-has_any(const struct engine *e, struct long_read_sh *l, unsigned shard, unsigned db)
+has_marks_in(const struct engine *e, struct long_read_sh *l, unsigned shard, unsigned db)
 {
     uint32_t n = l->count < LONG_READ_KEYS ? l->count : LONG_READ_KEYS;
     if (l->db != db)
@@ -168,8 +168,8 @@ has_any(const struct engine *e, struct long_read_sh *l, unsigned shard, unsigned
     return false;
 }
 
-/* The next living process from this slot on that reads so, other than this one; SHM_SLOTS_MAX:
- * there is none. */
+/* Returns the next slot from this one on whose living process has marks, other than the caller's;
+ * SHM_SLOTS_MAX: there is none. */
 static unsigned
 next_reader(const struct engine *e, unsigned slot)
 {
@@ -191,7 +191,7 @@ long_read_has(
     size_t n = name.len < sizeof begin ? name.len : sizeof begin;
     type_string_copy(&name, 0, begin, n);
     for (unsigned slot = next_reader(e, 0); slot < SHM_SLOTS_MAX; slot = next_reader(e, slot + 1)) {
-        struct long_read_sh *l = read_by(e->control, slot);
+        struct long_read_sh *l = marks_of_slot(e->control, slot);
         if (has_key(l, db, position) || has_name(l, db, begin, n))
             return true;
     }
@@ -199,7 +199,7 @@ long_read_has(
 }
 
 static void
-turn_back(struct engine *e, uint64_t position)
+refuse_writer(struct engine *e, uint64_t position)
 {
     long_queue_note_mark(position);
     e->tx.want = SHM_WANT_LOCK;
@@ -211,19 +211,19 @@ long_read_refuses(
 {
     bool by_key = false, by_name = false;
     for (unsigned slot = next_reader(e, 0); slot < SHM_SLOTS_MAX; slot = next_reader(e, slot + 1)) {
-        by_key |= has_key(read_by(e->control, slot), db, position);
-        by_name |= has_name(read_by(e->control, slot), db, name, name_len);
+        by_key |= has_key(marks_of_slot(e->control, slot), db, position);
+        by_name |= has_name(marks_of_slot(e->control, slot), db, name, name_len);
     }
     if (by_key)
-        turn_back(e, position);
+        refuse_writer(e, position);
     if (by_name)
-        turn_back(e, LONG_QUEUE_PATTERNS);
+        refuse_writer(e, LONG_QUEUE_PATTERNS);
     return by_key || by_name;
 }
 
-/* Two processes never have the same place. What is undone was noted in vain. */
+/* Two processes never get the same index. A note of an undone transaction is harmless. */
 static bool
-note(struct long_read_sh *l, uint64_t position)
+note_position(struct long_read_sh *l, uint64_t position)
 {
     uint32_t i = atomic_fetch_add(&l->noted, 1);
     if (i >= NOTES) {
@@ -239,11 +239,11 @@ long_read_note_name(struct engine *e, unsigned db, uint64_t position)
 {
     bool refuses = false;
     for (unsigned slot = next_reader(e, 0); slot < SHM_SLOTS_MAX; slot = next_reader(e, slot + 1)) {
-        struct long_read_sh *l = read_by(e->control, slot);
-        refuses |= l->reads_names && l->db == db && !note(l, position);
+        struct long_read_sh *l = marks_of_slot(e->control, slot);
+        refuses |= l->reads_names && l->db == db && !note_position(l, position);
     }
     if (refuses)
-        turn_back(e, LONG_QUEUE_PATTERNS);
+        refuse_writer(e, LONG_QUEUE_PATTERNS);
     return !refuses;
 }
 
@@ -261,7 +261,7 @@ long_read_refuses_all(struct engine *e, unsigned shard, unsigned db)
     if (!long_read_any(e))
         return false;
     for (unsigned slot = next_reader(e, 0); slot < SHM_SLOTS_MAX; slot = next_reader(e, slot + 1))
-        refuses |= has_any(e, read_by(e->control, slot), shard, db);
+        refuses |= has_marks_in(e, marks_of_slot(e->control, slot), shard, db);
     if (refuses)
         long_read_await_all(e);
     return refuses;
@@ -274,7 +274,7 @@ long_read_holds(const struct cmd *c, unsigned slot)
 {
     bool holds = false;
     for (unsigned k = 0; k < c->nkeys && long_read_runs(c->engine->control, slot); k++)
-        holds |= has_key(read_by(c->engine->control, slot), c->db, c->keys[k].position);
+        holds |= has_key(marks_of_slot(c->engine->control, slot), c->db, c->keys[k].position);
     return holds;
 }
 
@@ -287,11 +287,11 @@ is_awaited(const struct shm_tx *tx)
     return false;
 }
 
-/* Others have the locks for a moment. This process waits for them as long as it takes, also at a
- * closed gate: who closed it waits for this command. Returns how long it has waited, in
+/* Releases the locks for a moment. It waits for them as long as it takes, even at a closed gate,
+ * because the process that closed it waits for this command. Returns how long it has waited, in
  * nanoseconds. */
 static int64_t
-let_others(struct shm_tx *tx)
+release_locks_briefly(struct shm_tx *tx)
 {
     uint16_t ids[SHM_SHARDS_MAX];
     const unsigned n = tx->nlocked;
@@ -307,8 +307,8 @@ let_others(struct shm_tx *tx)
     tx->gate = SHM_TX_INSIDE;
     tx->patience_sum_us = SHM_LOCK_PATIENT;
     shm_tx_enter_read(tx, ids, n);
-    /* A shard was switched off meanwhile, so its data are not to be looked at. The successor begins
-     * the command anew, and replies so. */
+    /* This fails if a shard was switched off meanwhile, so that its data must not be read. The
+     * successor runs the command again, and replies the error. */
     xassert(tx->want == SHM_WANT_NOTHING);
     tx->gate = gate;
     tx->patience_sum_us = sum_us;
@@ -320,15 +320,15 @@ static void
 take_notes(struct long_read_sh *l)
 {
     uint32_t n = atomic_load(&l->noted);
-    n = n < NOTES ? n : NOTES; /* somebody may have died between two steps of note() */
+    n = n < NOTES ? n : NOTES; /* a writer may have died between two steps of note_position */
     buf_append(&changed, l->note, n * sizeof l->note[0]);
     atomic_store(&l->noted, 0);
 }
 
-/* region->rest: a loop that reads is at a point where nothing of it hangs on a lock. It keeps the
+/* region->rest: a reading loop has reached a point at which it may release the locks. It keeps the
  * locks for as long as it last waited for them, so that it has half of the time. */
 static void
-rest(void *arg)
+pause_if_due(void *arg)
 {
     struct engine *e = arg;
     struct exec_state *x = &e->exec;
@@ -338,8 +338,8 @@ rest(void *arg)
     int64_t held_ns = clock_ns() - x->long_since_ns;
     if (held_ns < x->long_without_ns || (held_ns < MOST_NS && !is_awaited(&e->tx)))
         return;
-    x->long_without_ns = let_others(&e->tx);
-    take_notes(read_by(e->control, e->slot));
+    x->long_without_ns = release_locks_briefly(&e->tx);
+    take_notes(marks_of_slot(e->control, e->slot));
     x->long_since_ns = clock_ns();
 }
 
@@ -350,20 +350,21 @@ rest_if_allowed(void *region)
     shm_region_rest(region);
 }
 
-/* Only a command by itself: parts of a transaction see one state of all keys, and change some. */
+/* Only a single command may: the commands of a transaction see one state of all keys, and change
+ * some. */
 static bool
-can_share(const struct cmd *c)
+can_release_locks(const struct cmd *c)
 {
     const struct exec_state *x = &c->engine->exec;
     return x->reads_long && !x->long_reads && c->tx->reading && !c->inside && !c->runs_others &&
         c->nkeys <= LONG_READ_KEYS;
 }
 
-/* The marks keep a key whose time is over, but others do not see it any more. If a field has
- * expired and is still there, the entry does not tell when the next one does: it is outdated at
- * once. */
+/* Lowers ends_ms to the key's next expiry. A mark keeps an expired key in memory, but other clients
+ * no longer see it. If an expired field is still there, the entry does not show when the next one
+ * expires, so the read is outdated at once. */
 static void
-note_end(struct cmd *c, unsigned k)
+note_expiry(struct cmd *c, unsigned k)
 {
     struct shm_place place;
     const struct cmd_key *key = &c->keys[k];
@@ -377,11 +378,11 @@ note_end(struct cmd *c, unsigned k)
         ends_ms = end_ms;
 }
 
-/* The process's marks, emptied. Others ignore them until show_marks. */
+/* Clears and returns the process's marks. Other processes ignore them until show_marks. */
 static struct long_read_sh *
 new_marks(const struct cmd *c)
 {
-    struct long_read_sh *l = read_by(c->engine->control, c->engine->slot);
+    struct long_read_sh *l = marks_of_slot(c->engine->control, c->engine->slot);
     l->db = c->db;
     l->count = l->prefixes = 0;
     l->reads_names = false;
@@ -399,13 +400,13 @@ mark_keys(struct cmd *c, struct long_read_sh *l)
             continue;
         if (l->count == LONG_READ_KEYS)
             return false;
-        note_end(c, k);
+        note_expiry(c, k);
         l->position[l->count++] = c->keys[k].position;
     }
     return true;
 }
 
-/* From now on others look at the marks. */
+/* From now on other processes respect the marks. */
 static void
 show_marks(struct engine *e)
 {
@@ -417,7 +418,7 @@ show_marks(struct engine *e)
     e->exec.long_since_ns = clock_ns();
     e->exec.long_without_ns = 0;
     e->region->rest_arg = e;
-    e->region->rest = rest;
+    e->region->rest = pause_if_due;
     large_defer(rest_if_allowed, e->region);
 }
 
@@ -431,8 +432,8 @@ has_turn(struct cmd *c)
     return false;
 }
 
-/* Would a mark keep the value out that c is about to make for its key k? Then c turns back now, not
- * after the work. A younger command may have one: the replicator does not queue behind it. */
+/* Would a mark keep c from storing its value under key k? Then c gives up now, not after the work.
+ * A younger command may have one: the replicator does not queue behind it. */
 static bool
 is_kept_out(struct cmd *c, unsigned k)
 {
@@ -441,9 +442,9 @@ is_kept_out(struct cmd *c, unsigned k)
 }
 
 static bool
-begin_alone(struct cmd *c, bool stores)
+begin_single_command(struct cmd *c, bool stores)
 {
-    if (!can_share(c) || !long_queue_join(c, stores))
+    if (!can_release_locks(c) || !long_queue_join(c, stores))
         return true; /* it keeps the locks */
     if (c->nkeys == 0)
         long_queue_add_patterns(c);
@@ -460,7 +461,7 @@ begin_alone(struct cmd *c, bool stores)
 bool
 long_read_begin(struct cmd *c)
 {
-    return begin_alone(c, false);
+    return begin_single_command(c, false);
 }
 
 bool
@@ -468,7 +469,7 @@ long_read_begin_storing(struct cmd *c, unsigned written)
 {
     if (is_kept_out(c, written))
         return false;
-    if (!begin_alone(c, true))
+    if (!begin_single_command(c, true))
         return false;
     if (!c->engine->exec
              .long_reads) /* it had no memory for a ticket, and cannot do without marks */
@@ -476,19 +477,19 @@ long_read_begin_storing(struct cmd *c, unsigned written)
     return c->engine->exec.long_reads;
 }
 
-/* Its answer is that of the moment in which it marks the last of them. */
+/* The command's answer is the state at the moment at which it marks its last prefix. */
 bool
 long_read_add_names(struct cmd *c, const struct resp_arg *prefix)
 {
     struct engine *e = c->engine;
-    struct long_read_sh *l = read_by(e->control, e->slot);
+    struct long_read_sh *l = marks_of_slot(e->control, e->slot);
     if (c->inside && e->exec.long_reads) {
         long_read_retry_locked(c);
         return false;
     }
     if (!e->region->rest)
         return true;
-    c->time_ms = cmd_read_clock(c->engine); /* before it is asked what has expired */
+    c->time_ms = cmd_read_clock(c->engine); /* before the check for expired keys */
     if (long_read_is_outdated(e)) {
         c->tx->want = SHM_WANT_LOCK;
         return false;
@@ -508,7 +509,7 @@ long_read_add_names(struct cmd *c, const struct resp_arg *prefix)
 static bool keeps_locks; /* the request has tried with marks in vain */
 
 static void
-request_end(struct engine *e, struct session *s)
+forget_locked_retry(struct engine *e, struct session *s)
 {
     (void)e;
     (void)s;
@@ -529,10 +530,10 @@ long_read_suits_block(const struct cmd *outer)
     const struct exec_state *x = &outer->engine->exec;
     return x->reads_long && !x->applies && !x->needs_more && !outer->inside && !outer->tx->active &&
         !keeps_locks &&
-        !outer->session->watch; /* what it watches may not change before the end, either */
+        !outer->session->watch; /* its watched keys must not change before the end either */
 }
 
-/* Does the command use no keys but those in c->keys? SORT tells later (long_read_add_names). */
+/* Does the command use no keys but those in c->keys? SORT finds out later (long_read_add_names). */
 static bool
 names_its_keys(const struct cmd *c)
 {
@@ -563,7 +564,7 @@ long_read_begin_block(struct cmd *outer)
     bool locks_later = is_exec && (outer->session->multi->any & CMD_WRITE);
     if (!marked || !long_queue_join(outer, is_exec) || !has_turn(outer) ||
         (locks_later && !long_queue_take_turn(outer->engine))) {
-        outer->time_ms = 0; /* it takes its locks anew, and reads the clock then */
+        outer->time_ms = 0; /* it takes its locks again, and reads the clock then */
         return false;
     }
     show_marks(outer->engine);
@@ -573,7 +574,7 @@ long_read_begin_block(struct cmd *outer)
 bool
 long_read_covers(const struct cmd *c)
 {
-    const struct long_read_sh *l = read_by(c->engine->control, c->engine->slot);
+    const struct long_read_sh *l = marks_of_slot(c->engine->control, c->engine->slot);
     for (unsigned k = 0; k < c->nkeys; k++)
         if (!has_key(l, c->db, c->keys[k].position))
             return false;
@@ -610,10 +611,10 @@ long_read_end(struct engine *e)
 }
 
 const struct part part_long_read = {.name = "long_read",
-    .shared = sizeof(struct shared),
+    .shared = sizeof(struct long_readers_sh),
     .each = sizeof(struct long_read_sh),
     .start = start_part,
     .open = open_part,
-    .inherit = inherit,
-    .request_end = request_end,
-    .session_end = request_end};
+    .inherit = inherit_marks,
+    .request_end = forget_locked_retry,
+    .session_end = forget_locked_retry};

@@ -15,9 +15,9 @@
 _Static_assert(
     EXEC_USUAL_ELEMENTS % CMD_STEP_BATCH == 0, "a command becomes long at a batch's end");
 
-/* False: the command is long, and comes again (tx->want). */
+/* False: the command is long, and runs again (tx->want). */
 static bool
-may_go_on(struct cmd *c)
+may_continue_here(struct cmd *c)
 {
     const struct exec_state *x = &c->engine->exec;
     /* It builds its value apart from its transaction (stored.h), and has its marks already. */
@@ -37,7 +37,7 @@ cmd_step_batch(struct cmd *c, uint64_t steps)
     else
         c->steps = EXEC_LONG_ELEMENTS;
     cmd_progress(c);
-    return c->tx->want == SHM_WANT_NOTHING && may_go_on(c);
+    return c->tx->want == SHM_WANT_NOTHING && may_continue_here(c);
 }
 
 /* Are the locks this command's alone, and has it nothing to commit? */
@@ -47,7 +47,7 @@ may_unlock(const struct cmd *c)
     return c->tx->reading && !c->tx->active && !c->inside && !c->engine->exec.stores;
 }
 
-/* False: the command comes again (tx->want). */
+/* False: the command runs again (tx->want). */
 static bool
 lock_again(struct cmd *c, const uint16_t *shards, unsigned n)
 {
@@ -77,5 +77,5 @@ cmd_compute_unlocked(struct cmd *c, bool (*compute)(struct cmd *c, void *arg),
             return look == CMD_LOOK_VALID;
     }
     /* cmd_leave_read has removed a long command's marks; it needs them to share its locks. */
-    return may_go_on(c) && compute(c, arg);
+    return may_continue_here(c) && compute(c, arg);
 }

@@ -19,7 +19,7 @@ static struct {
     struct buf result;
 } current;
 
-/* What a session keeps for its parked command. */
+/* The result that a session keeps for its parked command. */
 struct kept {
     cmd_prepare_fn *prepare; /* NULL: nothing is kept */
     uint64_t request_hash;   /* the command may be refused meanwhile, and another one follow */
@@ -57,7 +57,7 @@ is_ready(const struct cmd *c)
 void
 prepared_keep(struct cmd *c)
 {
-    if (!is_ready(c) || c->tx->want == SHM_WANT_OFFLOAD) /* another process prepares anew */
+    if (!is_ready(c) || c->tx->want == SHM_WANT_OFFLOAD) /* another process prepares it again */
         return;
     struct kept *kept = part_session(c->session, PART_prepared);
     if (!kept) /* the next run prepares again */
@@ -123,7 +123,7 @@ is_large(const struct cmd *c)
     return bytes >= UNLOCKED_FROM_BYTES;
 }
 
-/* Does the command hold locks that others wait for, and may it give them up and begin anew? */
+/* Does the command hold locks that others wait for, and may it give them up and start again? */
 static bool
 may_unlock(const struct cmd *c)
 {
@@ -153,7 +153,7 @@ cmd_prepare(struct cmd *c, cmd_prepare_fn *prepare)
 /* ---- the part -------------------------------------------------------------------------------- */
 
 static void
-trim(struct engine *e)
+trim_result(struct engine *e)
 {
     (void)e;
     current.owner = NULL;
@@ -169,7 +169,7 @@ close_part(struct engine *e)
 }
 
 const struct part part_prepared = {.name = "prepared",
-    .turn = trim,
+    .turn = trim_result,
     .close = close_part,
     .session = sizeof(struct kept),
     .session_end = drop_kept};

@@ -1,4 +1,5 @@
-/* prepared.h - exec's side of cmd_prepare (runtime/call/cmd.h).
+/* prepared.h - parses a large request without locks, and keeps the result between runs: exec's side
+ * of cmd_prepare (runtime/call/cmd.h).
  *
  * A command with a large request asks for its preparation and returns, as if it needed another
  * shard. Exec drops the locks, calls prepared_make, and runs the command again.
@@ -14,9 +15,9 @@
 #include "runtime/call/cmd.h"
 
 /* Calls the function that the command gave to cmd_prepare. False: an error was replied, or the
- * command comes again (tx->want). */
+ * command runs again (tx->want). */
 bool prepared_make(struct cmd *c);
-/* The command comes again later: its session keeps the result, if there is one. */
+/* The command runs again later, so its session keeps the result, if there is one. */
 void prepared_keep(struct cmd *c);
 
 #endif

@@ -33,7 +33,7 @@ kept_past(const struct engine *e)
     return s && s->ticket ? long_queue_past(s) : NULL;
 }
 
-/* In an offload worker: what the request has brought along (rerun_move). */
+/* In an offload worker: takes the state that came with the request (rerun_move). */
 static void
 take_given(const struct cmd *c)
 {

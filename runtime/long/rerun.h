@@ -1,4 +1,4 @@
-/* rerun.h - what a request keeps from its undone runs, and what these runs cost.
+/* rerun.h - keeps the state of a request between its undone runs, and counts what these runs cost.
  *
  * A request may be undone and run again (exec/README.md). If each run began from nothing, two
  * scripts could take each other's undeclared shards for ever, and nobody would see it. So a request
@@ -17,7 +17,7 @@
 #include "runtime/server/offload.h"
 
 struct rerun_past {
-    uint64_t shards[EXEC_SHARD_WORDS]; /* that it needs beside those of its keys */
+    uint64_t shards[EXEC_SHARD_WORDS]; /* that it needs besides those of its keys */
     unsigned long_misses;              /* long runs that have ended at an undeclared shard */
     struct offload_script script;
 };
@@ -35,9 +35,9 @@ void rerun_recall(struct cmd *c);
 
 /* The run begins a script; a transaction may have several. */
 void rerun_begin_script(void);
-/* That script was stopped after so long, and will run again. */
+/* That script was stopped after ran_ms, and will run again. */
 void rerun_keep_ms(struct engine *e, uint32_t ran_ms);
-/* Returns what that has kept, once; else 0. */
+/* Returns the time that rerun_keep_ms has kept, once; else 0. */
 uint32_t rerun_take_ms(const struct engine *e);
 /* That script was killed. It stays so if the request runs again, also for a later command. */
 void rerun_keep_kill(struct engine *e);

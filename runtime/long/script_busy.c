@@ -16,7 +16,7 @@
 
 #define SCOPE_SERVER 1     /* the second word of busy-scope */
 #define KILL_WAIT_MS 2000  /* longer than a script waits for an offload worker to start */
-#define KILL_AFTER_MS 5000 /* in the place of a busy-reply-threshold of 0 */
+#define KILL_AFTER_MS 5000 /* instead of a busy-reply-threshold of 0 */
 #define SPARED_RUNS 3      /* a healthy script may move once and miss shards twice (README.md) */
 
 /* A session's SCRIPT KILL that waits. Times are monotonic; 0: none waits. */
@@ -49,7 +49,7 @@ forget_all_scripts(struct control_sh *c)
         atomic_store(&all[slot].state, SCRIPT_IDLE);
 }
 
-/* A dead worker's script may have run: its heir says that none does. */
+/* A worker may die during a script, so its successor resets the state. */
 const struct part part_script_busy = {.name = "script_busy",
     .shared = SHM_SLOTS_MAX * sizeof(struct script_busy_sh),
     .session = sizeof(struct kill_wait),
@@ -65,7 +65,7 @@ busy_of(const struct engine *e, unsigned slot)
 
 /* ---- the script's side ------------------------------------------------------------------------------ */
 
-/* Has it run for longer than the threshold? 0 is none. */
+/* Has the script run for longer than the threshold? A threshold of 0 means never. */
 static bool
 is_past_threshold(const struct engine *e, const struct script_busy_sh *b)
 {
@@ -73,7 +73,7 @@ is_past_threshold(const struct engine *e, const struct script_busy_sh *b)
     return threshold > 0 && clock_ms() - atomic_load(&b->since_ms) >= threshold;
 }
 
-/* Answers this worker's other clients. False: the worker is to end. */
+/* Answers this worker's other clients. False: the worker must stop. */
 static bool
 answer_others(struct engine *e, const char *name)
 {
@@ -81,7 +81,8 @@ answer_others(struct engine *e, const char *name)
     const struct script_busy_sh *b = busy_of(e, e->slot);
     if (!e->hooks.answer_others)
         return true;
-    if (!x->slow_script) { /* told now, though locks are held: it may never end; a log record is not waited for */
+    /* log now, though locks are held, because the script may never end; logging does not block */
+    if (!x->slow_script) {
         log_warning("a script has been running for %lld ms; stop it with %s KILL. Script name: %s",
             (long long)(clock_ms() - atomic_load(&b->since_ms)),
             atomic_load(&b->state) & SCRIPT_IS_FUNCTION ? "FUNCTION" : "SCRIPT", name);
@@ -95,7 +96,7 @@ answer_others(struct engine *e, const char *name)
 }
 
 static void
-tell_word(struct script_busy_sh *b, const char *text, size_t n)
+publish_word(struct script_busy_sh *b, const char *text, size_t n)
 {
     uint32_t len, room = SCRIPT_CALL_MAX - b->len;
     if (room < sizeof len)
@@ -106,21 +107,21 @@ tell_word(struct script_busy_sh *b, const char *text, size_t n)
     b->len += (uint32_t)sizeof len + len;
 }
 
-/* Lets others know what runs. */
+/* Publishes the script's name and arguments. */
 static void
-tell_call(struct script_busy_sh *b, const struct cmd *call, const char *name)
+publish_call(struct script_busy_sh *b, const struct cmd *call, const char *name)
 {
     uint32_t told = atomic_load(&b->told) | 1; /* a dead worker may have left it odd */
     atomic_store(&b->told, told);
     atomic_thread_fence(memory_order_release); /* odd before the words; pairs with copy_call's */
     b->len = 0;
-    tell_word(b, name, strlen(name));
+    publish_word(b, name, strlen(name));
     for (int i = 0; i < call->argc; i++)
-        tell_word(b, cmd_arg(call, i), cmd_arg_len(call, i));
+        publish_word(b, cmd_arg(call, i), cmd_arg_len(call, i));
     atomic_store(&b->told, told + 1);
 }
 
-/* From this time on a script can be killed. */
+/* A script can be killed after this time. */
 static int64_t
 kill_after_ms(const struct engine *e)
 {
@@ -146,7 +147,7 @@ script_busy_look(const struct cmd *call, uint32_t state, bool first, const char 
     struct script_busy_sh *b = busy_of(e, e->slot);
     if (first) {
         start_clocks(e, b);
-        tell_call(b, call, name);
+        publish_call(b, call, name);
         if (rerun_is_killed(e))
             atomic_store(&b->kill, atomic_load(&b->told));
     }
@@ -160,14 +161,14 @@ script_busy_end(struct engine *e, bool runs_again)
 {
     struct script_busy_sh *b = busy_of(e, e->slot);
     e->exec.slow_script = false;
-    atomic_store(&b->state, SCRIPT_IDLE); /* before the last look at `kill` */
+    atomic_store(&b->state, SCRIPT_IDLE); /* before the last read of `kill` */
     if (runs_again)
         rerun_keep_ms(e, (uint32_t)(clock_ms() - atomic_load(&b->began_ms)));
     if (atomic_load(&b->kill) == atomic_load(&b->told))
         rerun_keep_kill(e);
 }
 
-/* ---- the others' side --------------------------------------------------------------------------------- */
+/* ---- other processes ------------------------------------------------------------------------- */
 
 /* Does a script run there for longer than the threshold? */
 static bool
@@ -178,7 +179,7 @@ is_busy(const struct engine *e, unsigned slot)
         is_past_threshold(e, b);
 }
 
-/* The first such slot from *slot on. */
+/* Advances *slot to the next slot with a busy script. False: there is none. */
 static bool
 next_busy(const struct engine *e, unsigned *slot)
 {
@@ -270,7 +271,7 @@ script_busy_answer(const struct cmd *c)
     uint64_t set[EXEC_SHARD_WORDS];
     memcpy(set, e->exec.more_shards, sizeof set); /* such as that of a change stream */
     exec_add_shards(c, set);
-    /* a closed gate (shm_gate.h) waits for the script, and everybody for the gate */
+    /* a closed gate (shm_gate.h) waits for the script, and all commands wait for the gate */
     bool any = c->nkeys == 0 || !shm_gate_is_open(e->region);
     for (unsigned slot = 0; next_busy(e, &slot); slot++)
         if (any || holds_any(e, slot, set) || long_read_holds(c, slot))
@@ -278,9 +279,9 @@ script_busy_answer(const struct cmd *c)
     return NULL;
 }
 
-/* Why a script cannot be killed so; NULL: it can. */
+/* Returns why this command cannot kill the script, or NULL if it can. */
 static const char *
-unkillable(const struct engine *e, unsigned slot, bool eval)
+why_unkillable(const struct engine *e, unsigned slot, bool eval)
 {
     uint32_t state = atomic_load(&busy_of(e, slot)->state);
     bool stays = (state & SCRIPT_WROTE) && !config_yes(e, PARAM_SCRIPT_KILL_ROLLBACK);
@@ -317,13 +318,14 @@ kill_waits(struct cmd *c)
             wait->seen_ms = now_ms;
             return true;
         }
-    /* A script may be on its way, or between two runs. It leaves its slot first, so look last. */
+    /* A script may be moving to an offload worker, or between two runs. It leaves its slot first,
+     * so check this last. */
     return now_ms < wait->seen_ms + KILL_WAIT_MS && offload_has_work(e);
 }
 
 /* False: another script runs there by now. */
 static bool
-ask_to_end(struct script_busy_sh *b, uint32_t script)
+request_kill(struct script_busy_sh *b, uint32_t script)
 {
     if (atomic_load(&b->told) != script)
         return false;
@@ -343,11 +345,11 @@ script_kill(struct cmd *c, bool eval)
         uint32_t script = atomic_load(&b->told); /* first: the next script has another number */
         if (atomic_load(&b->state) == SCRIPT_IDLE || atomic_load(&b->since_ms) > latest_ms)
             continue;
-        const char *why = unkillable(e, slot, eval);
+        const char *why = why_unkillable(e, slot, eval);
         if (why)
             error = why;
         else
-            killed |= ask_to_end(b, script);
+            killed |= request_kill(b, script);
     }
     if (killed)
         resp_out_ok(c->out);

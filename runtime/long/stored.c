@@ -13,17 +13,18 @@
 
 /* ---- in the command's transaction ------------------------------------------------------------ */
 
-/* What the command builds before its transaction. NULL: it is in it. */
+/* Returns the memory in which the command builds before its transaction. NULL: the transaction has
+ * begun. */
 static struct shm_apart *
 apart_of(const struct cmd *c)
 {
     return c->tx->active ? NULL : c->engine->exec.stores;
 }
 
-/* apart: what the value was built in; NULL: it has its place. */
+/* `apart` is the memory in which the value was built. NULL: it is stored already. */
 static bool
-end(struct stored *s, struct shm_apart *apart, uint64_t elements, enum keyspace_class class,
-    const char *event, uint64_t changes)
+store_and_notify(struct stored *s, struct shm_apart *apart, uint64_t elements,
+    enum keyspace_class class, const char *event, uint64_t changes)
 {
     struct cmd *c = s->c;
     if (elements > 0 && apart && !apart_value_join(apart, c, &s->value, -1, &s->ref))
@@ -39,18 +40,18 @@ end(struct stored *s, struct shm_apart *apart, uint64_t elements, enum keyspace_
     return true;
 }
 
-/* ---- apart from it --------------------------------------------------------------------------- */
+/* ---- before a deferred transaction ----------------------------------------------------------- */
 
-/* A shm_tx_rest: before each span that is claimed. */
+/* A shm_tx_rest, which runs before each span is claimed. */
 static bool
-rest(void *region)
+pause_between_spans(void *region)
 {
     shm_region_rest(region);
     return true;
 }
 
-/* The value is whole. The marks still keep others from the sources, and from the key. *ref: key
- * number k in the transaction; *was: the type of its value (keyspace_type). */
+/* Begins the transaction when the value is complete. The marks still keep writers from the sources
+ * and the key. *ref gets key number k, and *was the type of its value (keyspace_type). */
 static bool
 begin_transaction(struct cmd *c, unsigned k, struct key_ref *ref, unsigned *was)
 {
@@ -75,7 +76,8 @@ stored_begin(struct stored *s, struct cmd *c, unsigned k, unsigned type)
         return;
     }
     keyspace_name(c, k, &s->ref);
-    if (!apart_value_open(apart, c, &s->ref, type, &s->value, rest, c->engine->region))
+    if (!apart_value_open(
+            apart, c, &s->ref, type, &s->value, pause_between_spans, c->engine->region))
         c->tx->want = SHM_WANT_HEAP;
 }
 
@@ -86,7 +88,7 @@ stored_end(struct stored *s, uint64_t elements, enum keyspace_class class, const
     struct shm_apart *apart = apart_of(s->c);
     return s->c->tx->want == SHM_WANT_NOTHING &&
         (!apart || begin_transaction(s->c, s->k, &s->ref, &s->was)) &&
-        end(s, apart, elements, class, event, changes);
+        store_and_notify(s, apart, elements, class, event, changes);
 }
 
 bool
@@ -96,9 +98,9 @@ stored_change(struct cmd *c, const struct key_ref *ref, struct type_at *v)
     struct type_take copy = {0};
     if (!apart || !v->entry)
         return true;
-    apart_value_close(apart); /* the command has begun anew with the value */
-    if (!apart_value_open(
-            apart, c, ref, shm_entry_type(v->entry), &copy.at, rest, c->engine->region)) {
+    apart_value_close(apart); /* the command has started over with the value */
+    if (!apart_value_open(apart, c, ref, shm_entry_type(v->entry), &copy.at, pause_between_spans,
+            c->engine->region)) {
         c->tx->want = SHM_WANT_HEAP;
         return false;
     }
@@ -119,7 +121,7 @@ stored_renew(struct cmd *c, struct key_ref *ref, struct type_at *v)
         return true;
     }
     apart_value_close(apart); /* as in stored_change */
-    if (apart_value_open(apart, c, ref, type, v, rest, c->engine->region))
+    if (apart_value_open(apart, c, ref, type, v, pause_between_spans, c->engine->region))
         return true;
     c->tx->want = SHM_WANT_HEAP;
     return false;
@@ -168,8 +170,8 @@ stored_copy_ahead(struct cmd *c, bool wanted, struct type_at *copy)
     if (wanted && keyspace_peek(c, 0, &from)) {
         struct type_take take = {0};
         keyspace_name(c, 1, &to); /* only its shard and length count, in any database */
-        if (!apart_value_open(apart_of(c), c, &to, shm_entry_type(from.place.entry), &take.at, rest,
-                c->engine->region)) {
+        if (!apart_value_open(apart_of(c), c, &to, shm_entry_type(from.place.entry), &take.at,
+                pause_between_spans, c->engine->region)) {
             c->tx->want = SHM_WANT_HEAP;
             return false;
         }
@@ -195,10 +197,10 @@ stored_copy(
     return type_value_copy(&take, e, from->shard);
 }
 
-/* ---- exec's ---------------------------------------------------------------------------------- */
+/* ---- for exec -------------------------------------------------------------------------------- */
 
-/* A key whose time is over is deleted, and the log told so, before the command reads it: in a
- * transaction. So are members whose time is over. */
+/* An expired key must be deleted, and that must be logged, before the command reads it. That takes
+ * a transaction. The same holds for expired members. */
 static bool
 has_expired(struct cmd *c, unsigned k)
 {
@@ -218,7 +220,7 @@ stored_has_expired(struct cmd *c)
     return false;
 }
 
-static bool in_place; /* the command under way */
+static bool in_place; /* of the running command */
 
 void
 stored_stay_in_place(bool stays)
@@ -232,7 +234,7 @@ stored_may_wait(struct cmd *c, uint64_t elements)
     bool short_of_memory = c->session->short_ns != 0; /* a copy would take what is freed for it */
     const struct exec_state *x = &c->engine->exec;
     bool in_time = c->inside ? c->tx->reading && !x->stores : c->tx->active && !x->needs_more;
-    bool writes = (c->row->flags & CMD_WRITE) && !c->reads_only; /* all JSON rows tell `stores` */
+    bool writes = (c->row->flags & CMD_WRITE) && !c->reads_only; /* all JSON rows have `stores` */
     if (in_place || short_of_memory || !in_time || !writes || !c->row->stores || c->runs_others ||
         c->nkeys == 0 || c->nkeys > LONG_READ_KEYS || c->row->stores(c, elements) < 0)
         return false;
