@@ -146,7 +146,7 @@ affordable_extents(const struct engine *e, int copy_fd)
     return MIN((uint64_t)MAX(bytes, 0) / SHM_EXTENT_BYTES, ceiling);
 }
 
-/* False: the limit stays. */
+/* False: the limit is unchanged. */
 static bool
 borrow_raise_limit(struct engine *e, int copy_fd, uint64_t needed, bool for_headroom)
 {
@@ -163,8 +163,8 @@ borrow_raise_limit(struct engine *e, int copy_fd, uint64_t needed, bool for_head
     return true;
 }
 
-/* Its commands ask as all others do (room.h), and leave a part of the headroom by themselves. False:
- * one of them waits in vain. */
+/* A restore's commands ask as all others do (room.h), and leave a part of the headroom by
+ * themselves. False: one of them waits in vain. */
 static bool
 lend_to_restore(struct engine *e, int copy_fd)
 {

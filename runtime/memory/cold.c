@@ -21,19 +21,20 @@
 #include "shm/alloc/shm_span.h"
 #include "shm/tx/shm_mode.h"
 
-#define SILENT_MS 5000            /* no write waits for a cooler that is silent so long */
-#define FULLER (COLD_FULL / 32)   /* by so much, and the cooler's report is void */
-#define MEASURE_BYTES (32u << 10) /* that a writer stores between two looks at the limits */
+#define SILENT_MS 5000 /* no write waits for a cooler that is silent so long */
+/* when a limit has grown by this, the cooler's report is outdated */
+#define FULLER (COLD_FULL / 32)
+#define MEASURE_BYTES (32u << 10) /* that a writer stores between two checks of the limits */
 #define LARGE_BYTES (64u << 10)   /* of a value that a writer packs only with memory to spare */
-#define MOVED_FIELDS_MAX 256u     /* of a hash whose records are looked at when it moves */
-#define DRAWS_KEPT 64u            /* a value that is drawn twice among so many is busy */
+#define MOVED_FIELDS_MAX 256u     /* of a hash whose records are examined when it moves */
+#define DRAWS_KEPT 64u            /* a value that is drawn twice within this many draws is busy */
 #define PATIENCE_US 200u
 
-/* What this process's writes know of the limits. */
+/* This process's last check of the limits, for its writes. */
 static struct {
     struct engine *engine;
     unsigned payer;      /* for which is_tight holds */
-    uint64_t left_bytes; /* that it holds for */
+    uint64_t left_bytes; /* that may be stored until the next check */
     bool is_tight;
 } writer;
 
@@ -72,7 +73,7 @@ cold_limits(const struct engine *e)
 }
 
 static unsigned
-part_of(uint64_t used, uint64_t limit)
+fullness_of(uint64_t used, uint64_t limit)
 {
     if (limit == 0)
         return 0;
@@ -85,7 +86,7 @@ region_fullness(const struct shm_region *r, uint64_t more_bytes)
     const uint64_t spans = shm_headroom_region_spans(r), unused = shm_span_available(r);
     const uint64_t floor = shm_headroom_floor(r, SHM_RANK_CLIENT);
     const uint64_t taken = spans > unused ? spans - unused : 0;
-    return part_of(taken + more_bytes / SHM_SPAN_BYTES, spans > floor ? spans - floor : 1);
+    return fullness_of(taken + more_bytes / SHM_SPAN_BYTES, spans > floor ? spans - floor : 1);
 }
 
 unsigned
@@ -95,9 +96,9 @@ cold_fullness(const struct engine *e, unsigned limit, uint64_t more_bytes)
     if (limit == COLD_LIMIT_REGION)
         return region_fullness(e->region, more_bytes);
     if (limit == COLD_LIMIT_MAXMEMORY)
-        return part_of(usage_counted(e) + more_bytes, limit_bytes(e));
+        return fullness_of(usage_counted(e) + more_bytes, limit_bytes(e));
     const struct database_limit *own = &e->exec.limits.at[limit - COLD_LIMIT_DATABASES];
-    return part_of(shm_account_live(e->region, own->db) + more_bytes, own->bytes);
+    return fullness_of(shm_account_live(e->region, own->db) + more_bytes, own->bytes);
 }
 
 /* Of the fullest limit that applies to the database. */
@@ -158,7 +159,7 @@ cold_holds_write(const struct engine *e, unsigned limit, int64_t waited_ms, bool
 
 /* A value that is built apart has no lock, so its dictionary could be retired meanwhile. */
 static bool
-is_wanted(const struct shm_tx *tx, size_t n)
+wants_compression(const struct shm_tx *tx, size_t n)
 {
     const struct engine *e = writer.engine;
     if (!e || tx != &e->tx || !cold_is_on(e))
@@ -179,7 +180,7 @@ is_wanted(const struct shm_tx *tx, size_t n)
 
 /* ---- reads ---- */
 
-/* A late note is this head, the key, and the field if there is one. */
+/* The note for late.h is this head, the key, and the field if there is one. */
 struct warm_note {
     uint32_t key_len, is_field;
 };
@@ -317,7 +318,7 @@ cold_warm(struct engine *e, unsigned db, const char *note, size_t n)
         shm_tx_abort(&e->tx);
     else if (own_write_commit(&c))
         atomic_fetch_add(&cold_shared(e->control)->warmed, 1);
-    e->tx.want = SHM_WANT_NOTHING; /* the command that has read is over, and has lacked nothing */
+    e->tx.want = SHM_WANT_NOTHING; /* the reading command has finished, and lacked nothing */
 }
 
 /* ---- dictionaries ---- */
@@ -333,15 +334,15 @@ cold_collect(struct engine *e)
     own_write_commit(&c);
 }
 
-struct used {
+struct used_dictionaries {
     const struct shm_region *region;
     uint32_t set;
 };
 
 static void
-add_used(void *arg, uint64_t position, struct shm_place *p)
+add_used_dictionary(void *arg, uint64_t position, struct shm_place *p)
 {
-    struct used *used = arg;
+    struct used_dictionaries *used = arg;
     (void)position;
     if (type_cold_is(p->entry))
         used->set |= type_dictionary_bit(type_cold_head(used->region, p->entry).dictionary);
@@ -349,18 +350,18 @@ add_used(void *arg, uint64_t position, struct shm_place *p)
 
 /* The dictionaries that the key's records may use. */
 static uint32_t
-used_by(struct shm_region *r, struct key_ref *ref)
+dictionaries_of_key(struct shm_region *r, struct key_ref *ref)
 {
-    struct used used = {.region = r};
+    struct used_dictionaries used = {.region = r};
     if (!is_hash_tree(ref->place.entry)) {
-        add_used(&used, ref->position, &ref->place);
+        add_used_dictionary(&used, ref->position, &ref->place);
         return used.set;
     }
     const struct shm_tree fields = shm_tree_of_fields(
         r, ref->shard, &type_root(r, ref->place.entry)->members);
     if (fields.sh->count > MOVED_FIELDS_MAX)
         return TYPE_DICTIONARY_ALL;
-    for (uint64_t cursor = 0; shm_table_scan(&fields, &cursor, add_used, &used);)
+    for (uint64_t cursor = 0; shm_table_scan(&fields, &cursor, add_used_dictionary, &used);)
         ;
     return used.set;
 }
@@ -379,7 +380,8 @@ cold_key_loaded(struct cmd *c, const struct key_ref *key)
     struct key_ref now;
     if (!c->tx->bare && has_older_dictionary(c->engine->region) &&
         keyspace_find_at(c, key->db, key->position, key->name, key->name_len, &now))
-        atomic_fetch_or(&cold_shared(c->engine->control)->moved, used_by(c->engine->region, &now));
+        atomic_fetch_or(
+            &cold_shared(c->engine->control)->moved, dictionaries_of_key(c->engine->region, &now));
     return true;
 }
 
@@ -412,7 +414,7 @@ static bool
 cold_open(struct engine *e)
 {
     writer.engine = e;
-    type_cold.is_wanted = is_wanted;
+    type_cold.is_wanted = wants_compression;
     return true;
 }
 

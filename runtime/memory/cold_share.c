@@ -107,7 +107,7 @@ cold_share_take(struct engine *e, uint16_t shard, struct resp_arg dictionary)
         else if (shm_tx_commit(tx))
             cold_withdraw_reports(e);
     }
-    tx->want = SHM_WANT_NOTHING; /* the caller goes on without the dictionary */
+    tx->want = SHM_WANT_NOTHING; /* the caller continues without the dictionary */
 }
 
 bool
@@ -121,7 +121,7 @@ cold_share_put(struct cmd *c, struct resp_arg dictionary)
     if (!add_ping(c->tx, dictionary))
         c->tx->want = SHM_WANT_HEAP;
     cold_withdraw_reports(c->engine);
-    cmd_effect_none(c); /* but the PING */
+    cmd_effect_none(c); /* only the PING is logged */
     c->dirty++;
     return c->tx->want == SHM_WANT_NOTHING;
 }

@@ -24,12 +24,12 @@ void cold_share_write_aux(const struct shm_region *r, struct buf *out);
 void cold_share_log(struct engine *e);
 /* Is the request such a PING? Then *dictionary points into it. */
 bool cold_share_is_ping(const struct resp_request *q, struct resp_arg *dictionary);
-/* Makes these bytes, which need not be sound, the current dictionary if compression is on. A
- * loader stores them in its own `shard`, while the other loaders wait. Any other process takes all
- * shards, and gives up if they stay busy or if there is no memory. */
+/* Makes these bytes, which may be invalid, the current dictionary if compression is on. A loader
+ * stores them in its own `shard`, while the other loaders wait. Any other process takes all shards,
+ * and gives up if they stay busy or if there is no memory. */
 void cold_share_take(struct engine *e, uint16_t shard, struct resp_arg dictionary);
 /* The same for a command that holds all shards, which also logs the dictionary, so that replicas
- * have it before the next keys. False: the transaction wants something. */
+ * have it before the next keys. False: tx->want. */
 bool cold_share_put(struct cmd *c, struct resp_arg dictionary);
 
 #endif

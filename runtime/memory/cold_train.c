@@ -10,7 +10,7 @@
 #include "shm/shm_crash.h"
 
 #define HELD_OUT_ONE_IN 4u
-#define DRIFT_PART 10u      /* a figure that has changed by this part tells of other values */
+#define DRIFT_PART 10u      /* a figure that changes by 1/10 means that the values have changed */
 #define GAIN_PART 16u       /* of the memory, which a new dictionary has to save */
 #define GAIN_PART_TIGHT 64u /* likewise */
 #define PROFILE_BYTES (64u << 10)
@@ -39,7 +39,7 @@ cold_train_add(struct cold_train *t, const char *bytes, size_t n)
         cold_sample_add(++t->values % HELD_OUT_ONE_IN ? &t->learned : &t->held_out, bytes, n);
 }
 
-/* What PROFILE_BYTES of such values take. */
+/* Returns what PROFILE_BYTES of such values take when compressed. */
 static uint64_t
 cost_with(const struct cold_train *t, struct cold_dictionary *d)
 {
@@ -54,7 +54,7 @@ has_drifted(uint64_t then, uint64_t now)
 }
 
 static bool
-is_due(const struct cold_profile *then, const struct cold_profile *now)
+is_training_due(const struct cold_profile *then, const struct cold_profile *now)
 {
     return then->flushes != now->flushes || now->sample_bytes > 2 * then->sample_bytes ||
         (now->was_tight && !then->was_tight) || has_drifted(then->mean_bytes, now->mean_bytes) ||
@@ -64,7 +64,7 @@ is_due(const struct cold_profile *then, const struct cold_profile *now)
 
 /* Over all values it also has to save more than it takes itself. */
 static bool
-is_worth(const struct cold_train *t, uint64_t cost, size_t dictionary_bytes)
+is_worth_storing(const struct cold_train *t, uint64_t cost, size_t dictionary_bytes)
 {
     const uint64_t before = t->profile.with_dictionary;
     return cost + before / (t->profile.was_tight ? GAIN_PART_TIGHT : GAIN_PART) < before &&
@@ -78,7 +78,7 @@ train_dictionary(struct cold_train *t)
     const size_t n = bytes ? cold_sample_train(&t->learned, bytes) : 0;
     struct cold_dictionary *d = n > 0 ? cold_dictionary_create(bytes, n, 1) : NULL;
     const uint64_t cost = d ? cost_with(t, d) : 0;
-    if (d && is_worth(t, cost, n)) {
+    if (d && is_worth_storing(t, cost, n)) {
         t->dictionary = bytes;
         t->dictionary_bytes = n;
         t->profile.with_dictionary = cost;
@@ -102,7 +102,7 @@ cold_train_judge(struct cold_train *t, struct engine *e, bool is_tight)
         .with_dictionary = cost_with(t, type_dictionary_private(t->current)),
         .without_dictionary = cost_with(t, NULL),
         .was_tight = is_tight};
-    if (!is_due(last, &t->profile) ||
+    if (!is_training_due(last, &t->profile) ||
         !reserve_claim(e, TRAINING_BYTES, reserve_cushion(e->control)))
         return;
     shm_region_progress(e->region);

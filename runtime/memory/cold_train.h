@@ -14,7 +14,7 @@
 #include "lib/format/cold_codec.h"
 #include "runtime/memory/cold.h"
 
-/* A sample should be drawn so that it has about so many bytes. */
+/* A sample should have about this many bytes. */
 #define COLD_TRAIN_BYTES (COLD_SAMPLE_MAX_BYTES / 3 * 4)
 
 /* All zeros is an empty one. */

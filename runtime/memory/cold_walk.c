@@ -12,7 +12,7 @@
 #define STEP_BYTES (32u << 10) /* of plain values that a step chooses */
 #define STEP_BUCKETS 64
 #define BUCKET_KEYS (SHM_SEGMENT_BUCKETS_MAX * SHM_BUCKET_SLOTS) /* at home in one, at most */
-#define BUSY_S 2u        /* in short memory, a value is idle after so long */
+#define BUSY_S 2u        /* in short memory, a value is idle after this time */
 #define BUSY_USES 3u     /* more than a new key has, where clocks count uses */
 #define FAILURES_MAX 64u /* of a swap; then its values are left to the next pass */
 #define PATIENCE_US 1000u
@@ -54,7 +54,7 @@ fields_of(const struct cold_walk *w, const struct shm_entry_sh *hash)
     return shm_tree_of_fields(r, w->at.shard, &type_root(r, hash)->members);
 }
 
-/* ---- looking, under the lock ---- */
+/* ---- choosing, under the lock ---------------------------------------------------------------- */
 
 struct found_key {
     uint64_t position;
@@ -62,9 +62,9 @@ struct found_key {
     uint16_t clock;
 };
 
-struct look {
+struct walk_step {
     struct cold_walk *walk;
-    int buckets;  /* that it may yet look at */
+    int buckets;  /* that it may still read */
     size_t bytes; /* that it has chosen */
     const struct found_key *key;
     bool is_idle, is_busy; /* that key; it may be neither */
@@ -73,18 +73,18 @@ struct look {
 };
 
 static bool
-may_look(const struct look *l)
+has_step_budget(const struct walk_step *l)
 {
     return l->buckets > 0 && l->bytes < STEP_BYTES;
 }
 
 static void
-judge_clock(struct look *l)
+classify_by_clock(struct walk_step *l)
 {
     const struct cold_walk *w = l->walk;
     const struct shm_clock *c = exec_clock(&w->engine->exec, w->at.db);
     if (c->kind == SHM_CLOCK_WHEN) {
-        /* the clock counts whole seconds, so it may tell one too many */
+        /* the clock counts whole seconds, so it may be one too high */
         const uint32_t idle_s = shm_clock_idle_s(c, l->key->clock);
         l->is_busy = idle_s < BUSY_S;
         l->is_idle = (idle_s > w->after_s || w->after_s == 0) && (!c->changes_only || w->guesses);
@@ -96,7 +96,7 @@ judge_clock(struct look *l)
 }
 
 static bool
-is_plain_due(struct look *l, const struct shm_entry_sh *e, size_t len)
+is_plain_due(struct walk_step *l, const struct shm_entry_sh *e, size_t len)
 {
     struct cold_walk *w = l->walk;
     if (e->flags & SHM_ENTRY_INCOMPRESSIBLE)
@@ -112,7 +112,7 @@ is_plain_due(struct look *l, const struct shm_entry_sh *e, size_t len)
 }
 
 static void
-choose(struct look *l, struct chosen *c, const struct string_view *stored)
+copy_chosen(struct walk_step *l, struct chosen *c, const struct string_view *stored)
 {
     struct cold_walk *w = l->walk;
     if (!buf_reserve(&w->copies, stored->len + 1) || !buf_reserve(&w->chosen, sizeof *c)) {
@@ -128,7 +128,7 @@ choose(struct look *l, struct chosen *c, const struct string_view *stored)
 }
 
 static void
-look_at_string(struct look *l, const struct shm_entry_sh *e, uint64_t field_position)
+examine_string(struct walk_step *l, const struct shm_entry_sh *e, uint64_t field_position)
 {
     struct cold_walk *w = l->walk;
     const struct shm_region *r = w->engine->region;
@@ -160,23 +160,23 @@ look_at_string(struct look *l, const struct shm_entry_sh *e, uint64_t field_posi
     if ((!c.is_due && !c.is_sampled) || type_dictionary_copy(r, head.dictionary) != COLD_UNPACKED)
         return;
     c.memory = stored.region ? type_string_memory(r, e) : stored.len;
-    choose(l, &c, &stored);
+    copy_chosen(l, &c, &stored);
 }
 
 static void
-look_at_field(void *arg, uint64_t position, struct shm_place *p)
+examine_field(void *arg, uint64_t position, struct shm_place *p)
 {
-    look_at_string(arg, p->entry, position);
+    examine_string(arg, p->entry, position);
 }
 
-/* False: the next step goes on at walk->at.field. */
+/* False: the next step continues at walk->at.field. */
 static bool
-look_at_hash(struct look *l)
+examine_hash(struct walk_step *l)
 {
     const struct shm_tree fields = fields_of(l->walk, l->key->entry);
-    while (shm_table_scan(&fields, &l->walk->at.field, look_at_field, l)) {
+    while (shm_table_scan(&fields, &l->walk->at.field, examine_field, l)) {
         l->buckets--;
-        if (!may_look(l))
+        if (!has_step_budget(l))
             return false;
     }
     return true;
@@ -185,7 +185,7 @@ look_at_hash(struct look *l)
 static void
 list_key(void *arg, uint64_t position, struct shm_place *p)
 {
-    struct look *l = arg;
+    struct walk_step *l = arg;
     if (!shm_entry_is(p->entry, SHM_TYPE_STRING) && !is_hash_tree(p->entry))
         return;
     unsigned i = l->nfound++;
@@ -196,9 +196,9 @@ list_key(void *arg, uint64_t position, struct shm_place *p)
         position, p->entry, atomic_load_explicit(p->clock, memory_order_relaxed)};
 }
 
-/* The keys of one bucket. False: the next step goes on at walk->at. */
+/* Examines the keys of one bucket. False: the next step continues at walk->at. */
 static bool
-look_at_found(struct look *l)
+examine_bucket(struct walk_step *l)
 {
     struct cold_walk *w = l->walk;
     for (unsigned i = 0; i < l->nfound; i++) {
@@ -211,12 +211,12 @@ look_at_found(struct look *l)
         if (l->key->position != w->at.key)
             w->at.field = 0;
         w->at.key = l->key->position;
-        if (i > 0 && !may_look(l))
+        if (i > 0 && !has_step_budget(l))
             return false;
-        judge_clock(l);
+        classify_by_clock(l);
         if (!is_hash_tree(l->key->entry))
-            look_at_string(l, l->key->entry, 0);
-        else if (!look_at_hash(l))
+            examine_string(l, l->key->entry, 0);
+        else if (!examine_hash(l))
             return false;
     }
     return true;
@@ -230,19 +230,19 @@ begin_database(struct cold_walk *w, unsigned db)
 }
 
 static void
-look_locked(struct cold_walk *w)
+examine_locked(struct cold_walk *w)
 {
-    static struct look l; /* too large to clear for each step */
+    static struct walk_step l; /* too large to clear for each step */
     struct shm_region *r = w->engine->region;
     l.walk = w;
     l.buckets = STEP_BUCKETS;
     l.bytes = 0;
-    while (w->at.db < r->databases && may_look(&l)) {
+    while (w->at.db < r->databases && has_step_budget(&l)) {
         const struct shm_tree keys = shm_tree_of_db(r, w->at.shard, w->at.db);
         uint64_t next = w->at.key;
         l.nfound = 0;
         const bool more = shm_table_scan(&keys, &next, list_key, &l);
-        if (!look_at_found(&l))
+        if (!examine_bucket(&l))
             return;
         l.buckets -= more;
         w->at.key = next;
@@ -254,7 +254,7 @@ look_locked(struct cold_walk *w)
 
 /* False: not now. */
 static bool
-look_at_shard(struct cold_walk *w)
+examine_shard(struct cold_walk *w)
 {
     struct shm_tx *tx = &w->engine->tx;
     const struct shm_region *r = tx->region;
@@ -267,7 +267,7 @@ look_at_shard(struct cold_walk *w)
         w->dictionary_id = type_dictionary_current_id(r);
         w->flushes = r->header->cold.flushes;
         type_dictionary_copy(r, w->dictionary); /* prepare_value sees a failure */
-        look_locked(w);
+        examine_locked(w);
     } else if (tx->want == SHM_WANT_SHARD) { /* switched off: its values may come back */
         w->tally.dictionaries = TYPE_DICTIONARY_ALL;
         begin_database(w, r->databases);
@@ -443,7 +443,7 @@ cold_walk_begin(struct cold_walk *w, unsigned shard)
 enum cold_step
 cold_walk_step(struct cold_walk *w)
 {
-    if (w->failures == 0 && !look_at_shard(w))
+    if (w->failures == 0 && !examine_shard(w))
         return COLD_STEP_LATER;
     if ((w->failures > 0 || prepare_chosen(w)) && !swap_chosen(w)) {
         if (++w->failures < FAILURES_MAX)

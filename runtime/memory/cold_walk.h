@@ -1,11 +1,11 @@
-/* cold_walk.h - the walk over a shard's values that compresses, counts and samples them.
+/* cold_walk.h - walks over a shard's values to compress, count and sample them.
  *
  * A step copies a few values under the lock, and compresses them without it. Then one transaction
  * swaps those that are still the same. Records of an older dictionary are packed again. A value
  * that does not shrink is marked, and is tried again only with another dictionary.
  *
- * The walk goes by position, so it meets every value that stays under its key. It leaves alone what
- * a long command reads, or what a snapshot gives out in pieces.
+ * The walk goes by position, so it meets every value that stays under its key. It skips values that
+ * a long command reads, or that a snapshot writes in pieces.
  *
  * Process: the cooler; loaders. Locks: the shard's, twice a step. Crash: a transaction at a time.
  */
@@ -14,7 +14,8 @@
 
 #include "runtime/memory/cold_train.h"
 
-/* What the walk has met since the caller cleared this, as it has left it. */
+/* Counts of the values that the walk has visited since the caller cleared this, after its
+ * changes. */
 struct cold_tally {
     uint64_t values, plain_bytes, memory_bytes; /* of compressed values */
     uint64_t incompressible;
@@ -25,27 +26,27 @@ struct cold_tally {
     bool has_skipped;      /* it could not try a value that was due */
 };
 
-/* Starts as zeros, but for the engine. */
+/* Starts as zeros, except for `engine`. */
 struct cold_walk {
     struct engine *engine;
-    /* ---- the caller's to set, between any two steps ---- */
-    bool takes_all;     /* busy values too */
-    bool retries;       /* incompressible values too */
-    bool guesses;       /* it goes by eviction's rank where clocks tell no idle time */
-    uint32_t after_s;   /* a value is idle after so long */
-    uint64_t allowance; /* of busy_bytes, which stay plain in short memory */
+    /* ---- the caller may set these between any two steps -------------------------------------- */
+    bool takes_all;                     /* busy values too */
+    bool retries;                       /* incompressible values too */
+    bool guesses;                       /* it uses eviction's rank where clocks show no idle time */
+    uint32_t after_s;                   /* a value is idle after this time */
+    uint64_t allowance;                 /* of busy_bytes, which stay plain in short memory */
     bool is_pressed[SHM_DATABASES_MAX]; /* the database's memory is short */
     struct cold_train *train;           /* gets a sample; NULL: none is drawn */
     uint32_t sample_one_in;             /* at least 1 */
     struct cold_tally tally;
-    int64_t locked_ns; /* spent on looking; only added to */
-    /* ---- its own ---- */
+    int64_t locked_ns; /* spent under the read lock; it only grows */
+    /* ---- private ----------------------------------------------------------------------------- */
     struct cold_cursor {
         unsigned shard, db;
         uint64_t key, field; /* positions of the next ones */
     } at;
-    unsigned dictionary;             /* for the chosen values: the number, */
-    uint64_t dictionary_id, flushes; /* and what has to be the same at their swap */
+    unsigned dictionary;             /* the dictionary for the chosen values */
+    uint64_t dictionary_id, flushes; /* these must be unchanged at their swap */
     unsigned failures;               /* of that swap */
     struct buf chosen, copies, results, plain;
 };
@@ -57,7 +58,7 @@ enum cold_step {
 };
 
 void cold_walk_begin(struct cold_walk *w, unsigned shard);
-/* Takes some hundred microseconds, or as long as a few values take. No lock is held. */
+/* Takes some hundred microseconds, or as long as a few values take. The caller holds no lock. */
 enum cold_step cold_walk_step(struct cold_walk *w);
 /* Frees the buffers. The next call has to be cold_walk_begin. */
 void cold_walk_release(struct cold_walk *w);

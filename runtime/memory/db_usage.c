@@ -62,7 +62,7 @@ db_usage_limits(struct engine *e)
         config_read_text(e, PARAM_DATABASE_LIMIT, text);
     database_limit_read(text, &x->limits);
     while (x->limits.n > 0 && x->limits.at[x->limits.n - 1].db >= e->region->databases)
-        x->limits.n--; /* a file that was read anew may also ask for more databases */
+        x->limits.n--; /* a reloaded file may name more databases than the region has */
     return &x->limits;
 }
 
@@ -94,7 +94,7 @@ db_usage_uncounted(const struct engine *e)
 
 /* Can the shard get its accounts now, or lose them? Without its lock this is a hint. */
 static bool
-is_due(const struct shm_region *r, unsigned shard, bool wanted)
+can_switch_accounts(const struct shm_region *r, unsigned shard, bool wanted)
 {
     if (shm_account_any(r, shard) == wanted)
         return false;
@@ -124,7 +124,7 @@ count_shard(struct engine *e, uint16_t shard, bool wanted)
     struct cmd c;
     bool urgent = e->tx.urgent;
     if (own_write_begin(&c, e, &shard, 1, PATIENCE_US)) {
-        if (is_due(e->region, shard, wanted)) /* a failure stands in tx->want */
+        if (can_switch_accounts(e->region, shard, wanted)) /* a failure stands in tx->want */
             (void)(wanted ? open_accounts(&e->tx, shard) : shm_account_close(&e->tx, shard));
         own_write_commit(&c);
     }
@@ -137,10 +137,10 @@ db_usage_count(struct engine *e, int64_t until_ns)
 {
     bool wanted = config_number(e, PARAM_DATABASE_LIMIT) != 0, more = false;
     for (unsigned shard = 0; shard < e->region->nshards; shard++) {
-        if (!is_due(e->region, shard, wanted))
+        if (!can_switch_accounts(e->region, shard, wanted))
             continue;
         more |= !count_shard(e, (uint16_t)shard, wanted);
-        if (clock_ns() >= until_ns && !is_due(e->region, shard, wanted))
+        if (clock_ns() >= until_ns && !can_switch_accounts(e->region, shard, wanted))
             return true;
     }
     return more;

@@ -1,9 +1,10 @@
-/* db_usage.h - the bytes, evictions and refusals of each database, while database-limit is set.
+/* db_usage.h - counts the bytes, evictions and refusals of each database, while database-limit is
+ * set.
  *
- * The bytes stand in the shards' accounts (shm/alloc/shm_account.h). A shard gets them by one walk over
- * its keys, under its lock; from then on transactions keep them. A load asks for them while the
- * shards are still empty. When the parameter is empty again, the accounts are removed. A shard in
- * which a snapshot keeps old versions has to wait for both until the snapshot is over.
+ * The bytes are in the shards' accounts (shm/alloc/shm_account.h). A shard gets them by one walk
+ * over its keys, under its lock; from then on transactions keep them. A load asks for them while
+ * the shards are still empty. When the parameter is empty again, the accounts are removed. A shard
+ * in which a snapshot keeps old versions has to wait for both until the snapshot is over.
  *
  * Process: the housekeeper, workers and loaders count; all read. Locks: one shard at a time. Crash:
  * each shard is a transaction of its own.
@@ -23,14 +24,14 @@ struct db_usage {
 
 /* The limits as they are now. It may take the lock CONFIG. */
 const struct database_limits *db_usage_limits(struct engine *e);
-/* False: there is nothing to tell, because database-limit is empty, or the database has neither a
+/* False: there is nothing to report, because database-limit is empty, or the database has neither a
  * triple nor bytes nor counts. Calls db_usage_limits. */
 bool db_usage_of(struct engine *e, unsigned db, struct db_usage *to);
 /* How many shards have no accounts. */
 unsigned db_usage_uncounted(const struct engine *e);
 
-/* Gives shards accounts, or removes them, as the parameter asks: one shard at least, and more until
- * the time is over. True: another call will get further. Needs a process without locks. */
+/* Creates or removes the shards' accounts, as the parameter asks: for at least one shard, and for
+ * more until until_ns. True: another call will get further. The caller must hold no lock. */
 bool db_usage_count(struct engine *e, int64_t until_ns);
 
 void db_usage_note_evicted(struct engine *e, unsigned db);

@@ -1,4 +1,4 @@
-/* evict.c - measures a limit, and frees what its account says (see evict.h).
+/* evict.c - measures the memory against a limit, and frees what its account demands (see evict.h).
  *
  * A group stands for a limit here: that of its database, or the server's for the first group.
  */
@@ -31,7 +31,7 @@ const struct part part_evict = {.name = "evict",
 #define MISSES_MAX 64u          /* batches in a row that free nothing, as when shards are busy */
 #define LATE_ROUNDS 64u         /* for what a write owes, after the turn's time is over */
 #define AHEAD_NS 1000000        /* of the housekeeper's turn */
-#define COPY_STEP_PART 16u      /* of the limit: a move's copy may grow so much between surveys */
+#define COPY_STEP_PART 16u      /* of the limit: a move's copy may grow by this between surveys */
 
 /* ---- measuring ---- */
 
@@ -133,8 +133,8 @@ struct evict_job {
     bool is_ahead; /* the housekeeper's, for which no client waits */
 };
 
-/* Frees about `bytes` more: expired keys if there are any, else by the policy. False: no key may
- * go. */
+/* Frees about `bytes` more: expired keys if there are any, else by the policy. False: no key can be
+ * evicted. */
 static bool
 free_keys(struct engine *e, struct evict_job *j, uint64_t bytes)
 {
@@ -149,7 +149,7 @@ free_keys(struct engine *e, struct evict_job *j, uint64_t bytes)
     const uint64_t goal = j->freed + (needed < bytes ? needed : bytes);
     if (needed == 0)
         return true;
-    events_look(e); /* who is to know of the keys that go */
+    events_look(e); /* who is to be notified of evicted keys */
     do {
         const uint64_t before = j->freed;
         e->evict->group = g;
@@ -163,7 +163,7 @@ free_keys(struct engine *e, struct evict_job *j, uint64_t bytes)
     return true;
 }
 
-/* The size of an unlinked value is an estimate, so no key goes until that value is freed. A
+/* The size of an unlinked value is an estimate, so no key is evicted until that value is freed. A
  * write to a database does not wait for that, because the value may be another database's. */
 static bool
 free_round(struct engine *e, struct evict_job *j, uint64_t bytes)
@@ -185,7 +185,7 @@ free_round(struct engine *e, struct evict_job *j, uint64_t bytes)
 
 /* Frees and measures in turns. EVICT_LATER: the time is over. */
 static enum evict_result
-run_job(struct engine *e, struct evict_job *j)
+run_eviction(struct engine *e, struct evict_job *j)
 {
     struct evict_group *g = j->group;
     bool any = true, has_time = true;
@@ -208,11 +208,11 @@ run_job(struct engine *e, struct evict_job *j)
 
 /* A worker's jobs share the time of its turn. */
 static enum evict_result
-run_job_in_turn(struct engine *e, struct evict_job *j)
+run_eviction_in_turn(struct engine *e, struct evict_job *j)
 {
     const int64_t begin_ns = clock_ns();
     j->until_ns = begin_ns + evict_turn_ns(e) - e->evict->spent_ns;
-    const enum evict_result result = run_job(e, j);
+    const enum evict_result result = run_eviction(e, j);
     e->evict->spent_ns += clock_ns() - begin_ns;
     return result;
 }
@@ -247,7 +247,7 @@ may_exceed_limit(const struct evict_job *j, const struct session *s)
 
 /* A volatile policy never evicts keys without a time to live, so the copy may grow by one more step
  * only if they leave room for that. It sums these and not the others, because a sum from samples is
- * often too low: then the move goes on, as in Redis. */
+ * often too low: then the move continues, as in Redis. */
 static enum evict_result
 allow_excess(struct engine *e, const struct evict_job *j, struct session *s)
 {
@@ -289,7 +289,7 @@ pay_for_write(struct engine *e, struct evict_job *j, uint64_t bytes, struct sess
     if (*owed == 0)
         *owed = evict_account_charge(&g->account, j->usage.limit, stored_in(e, g), bytes);
     j->owed = bytes <= EVICT_DEBT_MAX ? *owed : 0;
-    enum evict_result result = run_job_in_turn(e, j);
+    enum evict_result result = run_eviction_in_turn(e, j);
     *owed -= j->freed < *owed ? j->freed : *owed;
     if (result == EVICT_NOTHING)
         result = refuse_unless_freed(e, j, s);
@@ -310,7 +310,7 @@ write_awaits_cooler(struct engine *e, const struct evict_group *g, const struct 
     return cold_holds_write(e, limit, clock_wall_ms() - s->room.since_ms, !s->room.waits);
 }
 
-/* For a write that the credit does not cover. */
+/* Decides about a write that the credit does not cover. */
 static enum evict_result
 admit_write(struct engine *e, struct evict_group *g, uint64_t bytes, struct session *s)
 {
@@ -320,7 +320,7 @@ admit_write(struct engine *e, struct evict_group *g, uint64_t bytes, struct sess
     if (evict_account_goal(u, j.room) == 0) {
         if (u->used + u->unlinked > u->limit) /* it fills deleted memory, so it frees some */
             evict_reclaim(e);
-        return run_job(e, &j);
+        return run_eviction(e, &j);
     }
     if (atomic_load(refuses_flag(e, g)) && may_exceed_limit(&j, s)) {
         g->account = (struct evict_account){0}; /* else the next client would pay for the copy */
@@ -388,7 +388,7 @@ evict_for_buffers(struct engine *e, uint64_t bytes)
         return;
     v->buffer_bytes = bytes;
     struct evict_job j = {.group = v->groups, .usage = measure_limit(e, v->groups)};
-    run_job_in_turn(e, &j);
+    run_eviction_in_turn(e, &j);
 }
 
 /* ---- databases ---- */
@@ -485,7 +485,7 @@ evict_ahead(struct engine *e)
             continue;
         j.usage = measure_limit(e, j.group);
         j.room = evict_account_reserve(&j.usage);
-        more |= run_job(e, &j) == EVICT_LATER;
+        more |= run_eviction(e, &j) == EVICT_LATER;
     }
     return more;
 }

@@ -1,23 +1,24 @@
-/* evict.h - eviction: keys make room when the memory in use has reached its limit (server/limit.h).
+/* evict.h - evicts keys when the memory in use has reached its limit (server/limit.h).
  *
- * Which ones is said by maxmemory-policy. As in Redis a few are looked at and the best of them goes,
- * and good ones that were seen are remembered for the next time. Redis's policies are there, and
- * allkeys-lrfu (hit_density.h). Those that are looked at are
- * neighbours in the index, which is ordered by hash: one lock and few cache lines show them all.
+ * maxmemory-policy decides which ones. As in Redis, the server samples a few keys, evicts the best
+ * candidate, and remembers other good ones for the next time. It has Redis's policies, and
+ * allkeys-lrfu (hit_density.h). The samples are neighbours in the index, which is ordered by hash,
+ * so they need one lock and few cache lines.
  *
- * README.md has the rules, and evict_account.h decides how much goes. A worker whose command finds
- * no room makes it before the command takes any lock: at least as much as the command brings, and
- * more as long as the turn's time for this lasts (maxmemory-eviction-tenacity). So a limit far below
- * what is stored is reached in small steps, while everybody is served; and a command that brings
- * much waits for its room, turn by turn, while others run. If a command takes more than it brought,
- * the worker's next command that needs memory makes room for that too.
+ * README.md has the rules, and evict_account.h decides how much is evicted. A worker whose command
+ * finds no room makes it before the command takes any lock: at least as much as the command brings,
+ * and more as long as the turn's time for this lasts (maxmemory-eviction-tenacity). So a limit far
+ * below the stored data is reached in small steps, while all clients are served. A large write
+ * waits for its room, turn by turn, while other commands run. If a command takes more than it
+ * brought, the worker's next command that needs memory makes room for that too.
  *
  * A database may have a policy and a limit of its own (database-limit). Above that limit only its
- * own keys go. At maxmemory each key goes by the policy of its database. Ranks of different policies
- * cannot be compared, so chance chooses among them, in proportion to the keys that may go.
+ * own keys are evicted. At maxmemory each key is ranked by the policy of its database. Ranks of
+ * different policies cannot be compared, so the server picks a policy at random, in proportion to
+ * its evictable keys.
  *
- * What counts is in usage.h and db_usage.h. Large values are freed in steps; nothing more is evicted until that is
- * done.
+ * usage.h and db_usage.h define which bytes count. Large values are freed in steps; nothing more is
+ * evicted until that is done.
  *
  * Process: workers, housekeeper. Locks: one shard at a time, for a few keys. Crash: see
  * evict_keys.h. Fails: see enum evict_result.
@@ -34,50 +35,54 @@
 #define EVICT_LARGE_REQUEST (512u << 10)
 
 enum evict_result {
-    EVICT_ENOUGH,  /* there is room, or there will be soon: go on */
-    EVICT_LATER,   /* not yet for a command that brings so much: run it again later */
-    EVICT_NOTHING, /* there is none, and no key may go */
+    EVICT_ENOUGH,  /* there is room, or there will be soon: run the command */
+    EVICT_LATER,   /* there is not enough yet: run the command again later */
+    EVICT_NOTHING, /* there is none, and no key can be evicted */
 };
 
-/* Takes over the policy, and the time; whenever the process wakes, and when parameters changed. */
+/* Reads the policies, and sets the access clocks to now_s. Call it whenever the process wakes, and
+ * when parameters have changed. */
 void evict_look(struct engine *e, uint32_t now_s);
-/* The loop begins a turn: there is time again for making room. */
+/* Renews the time for eviction at the start of a loop turn. */
 void evict_turn(struct engine *e);
-/* Room below maxmemory for the session's request, which brings so many bytes. Sets s->room.waits
- * exactly if the result is EVICT_LATER. No lock is held. */
+/* Makes room below maxmemory for the session's request of `bytes` bytes. Sets s->room.waits exactly
+ * if the result is EVICT_LATER. No lock is held. */
 enum evict_result evict_make_room(struct engine *e, uint64_t bytes, struct session *s);
-/* Would evict_make_room refuse a request that takes so many bytes, because no key may go? Changes
- * nothing: locks may be held. */
+/* Would evict_make_room refuse a request of `bytes` bytes, because no key can be evicted? It
+ * changes nothing, so locks may be held. */
 bool evict_lacks_room(struct engine *e, uint64_t bytes);
 /* evict_make_room within the limit of a database, if it has one. It never clears s->room.waits,
  * because the request may wait for maxmemory too. */
 enum evict_result evict_make_room_in(
     struct engine *e, unsigned db, uint64_t bytes, struct session *s);
-/* Is the database above its limit, with no key that may go? Changes nothing: locks may be held. */
+/* Is the database above its limit, with no key to evict? It changes nothing, so locks may be
+ * held. */
 bool evict_is_stuck(struct engine *e, unsigned db);
-/* The buffers of this worker's clients have grown to so many bytes, or a parameter has changed.
- * Evicts for that, within the turn's time. */
+/* Call it when the buffers of this worker's clients have grown to `bytes`, or a parameter has
+ * changed. It evicts for them, within the turn's time. */
 void evict_for_buffers(struct engine *e, uint64_t bytes);
-/* Does the policy of any database let keys go? */
+/* Does the policy of any database allow eviction? */
 bool evict_has_policy(struct engine *e);
-/* For a full region, at any time but in a transaction. May any key go, and is there one? */
+/* For a full region: is eviction allowed, and is there a key to evict? Do not call it in a
+ * transaction. */
 bool evict_may(struct engine *e);
-/* Deletes expired keys, or else evicts, for so many bytes; one batch at least, whatever the time.
- * Returns about how many bytes it freed. */
+/* Frees `bytes` by deleting expired keys, or else by evicting; at least one batch, even after
+ * until_ns. Returns about how many bytes it freed. */
 uint64_t evict_for_region(struct engine *e, uint64_t bytes, int64_t until_ns);
-/* Frees some of what was unlinked. False: nothing is. */
+/* Frees some unlinked values. False: there are none. */
 bool evict_reclaim(struct engine *e);
-/* The housekeeper's part. True: there is more to do. */
+/* The housekeeper evicts ahead of the writers. True: there is more to do. */
 bool evict_ahead(struct engine *e);
 void evict_close(struct engine *e);
 
-/* Do the clocks of the database's keys tell how often they were used, not when? */
+/* Do the clocks of the database's keys record how often they were used, not when? */
 bool evict_counts_uses(const struct engine *e, unsigned db);
-/* The database's clock, if its policy goes by what a file can tell of a key's use; else NULL. */
+/* Returns the database's clock if a file can store what its policy needs of a key's use; else
+ * NULL. */
 const struct shm_clock *evict_saved_clock(const struct engine *e, unsigned db);
-/* Is that so of any database? */
+/* Is that true of any database? */
 bool evict_saves_clocks(const struct engine *e);
-/* The clock of a new key that came with what another server knew of it; -1: not told. */
+/* Sets the clock of a loaded key from the idle time or count that came with it; -1: not given. */
 void evict_restore(
     struct engine *e, unsigned db, _Atomic uint16_t *clock, int64_t idle_s, int64_t count);
 

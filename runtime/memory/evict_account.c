@@ -20,7 +20,7 @@ credit_max(const struct evict_usage *u)
 }
 
 /* At the limit nothing is left, so every write would measure and evict one key. Instead a cache
- * evicts this much more than it needs. Other servers evict so much later. */
+ * evicts this much more than it needs. Other servers evict this much later. */
 static uint64_t
 slack_of(const struct evict_usage *u)
 {

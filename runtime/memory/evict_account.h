@@ -1,4 +1,5 @@
-/* evict_account.h - how many bytes a process has to free for a limit, and when it has to measure.
+/* evict_account.h - computes how many bytes a process must free for a limit, and when it must
+ * measure again.
  *
  * To measure the memory in use reads a cache line of every shard, and all writers change these
  * lines. So a measurement grants a credit: the process may store that much before it measures
@@ -34,7 +35,7 @@ struct evict_usage {
     uint64_t fragmentation; /* makes a cache evict, but refuses no write */
     uint64_t unlinked;      /* is deleted and not yet freed; not in `used` */
     unsigned writers;       /* processes with an account; at least 1 */
-    bool is_cache;          /* every key may go, so eviction may begin below the limit */
+    bool is_cache;          /* every key can be evicted, so eviction may begin below the limit */
 };
 
 /* Starts as zeros. */
@@ -42,7 +43,7 @@ struct evict_account {
     uint64_t limit;  /* for which the rest holds */
     uint64_t stored; /* at the last grant or charge */
     uint64_t credit; /* may be stored beyond that without a measurement */
-    int64_t paid;    /* beyond that is accounted for; below 0: a debt */
+    int64_t paid;    /* accounted for beyond that; below 0: a debt */
 };
 
 /* May the process store `bytes` more without a measurement? */
@@ -62,7 +63,7 @@ void evict_account_grant(
 /* The limit is exceeded. Ends the credit, and returns how much a write of `bytes` has to free. */
 uint64_t evict_account_charge(
     struct evict_account *a, uint64_t limit, uint64_t stored, uint64_t bytes);
-/* A write still owes so much. True: it may run, and the next one is charged with that. */
+/* A write still owes `owed`. True: it may run, and the next one is charged with that. */
 bool evict_account_carry(struct evict_account *a, uint64_t owed);
 
 #endif

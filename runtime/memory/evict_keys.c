@@ -24,7 +24,7 @@
 
 struct batch {
     struct evict_pool *pool;
-    unsigned keys;        /* that may still go */
+    unsigned keys;        /* that it may still evict */
     uint64_t goal, freed; /* bytes */
 };
 
@@ -111,8 +111,8 @@ evict_from_shard(struct engine *e, struct batch *b, uint16_t shard)
     while (e->tx.want == SHM_WANT_NOTHING && b->freed + bytes < b->goal &&
         evict_pool_take(b->pool, shard, b->keys, &k)) {
         uint64_t size = keeps_all ? 0 : delete_candidate(&c, &k);
-        /* A stale candidate counts too, or the batch would reach down to keys that should stay.
-         * But one key has to go. */
+        /* A stale candidate counts too, or the batch would reach down to keys that should stay. But
+         * one key must be evicted. */
         if (size > 0 || b->keys > 1 || b->freed + bytes > 0)
             b->keys--;
         if (size == 0)
@@ -227,7 +227,7 @@ reclaim_some(struct engine *e, uint16_t shard)
     own_write_commit(&c);
 }
 
-/* Has any shard something unlinked that is yet to be freed? */
+/* Finds a shard with unlinked values that are not freed yet. */
 static bool
 find_unlinked(struct engine *e, uint16_t *shard)
 {

@@ -7,7 +7,7 @@
  * The module also implements evict_reclaim.
  *
  * Process: workers, housekeeper; e->evict must be open. Locks: takes one shard at a time. Crash: a
- * transaction's keys all go or all stay. Fails: a busy shard or a full log frees nothing.
+ * transaction deletes all its keys or none. Fails: a busy shard or a full log frees nothing.
  */
 #ifndef KVSTASH_MEMORY_EVICT_KEYS_H
 #define KVSTASH_MEMORY_EVICT_KEYS_H
@@ -15,7 +15,7 @@
 #include "runtime/memory/evict_state.h"
 
 /* Evicts up to EVICT_BATCH keys of e->evict->group, until *freed reaches `goal`, which must be
- * larger. Adds about their bytes to *freed. False: there is no key that may go. */
+ * larger. Adds about their bytes to *freed. False: no key can be evicted. */
 bool evict_keys_of_group(struct engine *e, uint64_t goal, uint64_t *freed);
 /* The same for a random group. */
 bool evict_keys(struct engine *e, uint64_t goal, uint64_t *freed);

@@ -125,7 +125,7 @@ evict_restore(struct engine *e, unsigned db, _Atomic uint16_t *clock, int64_t id
 {
     const struct shm_clock *c = &e->exec.clock[e->exec.clocks_of[db]];
     if (c->kind == SHM_CLOCK_BOTH)
-        return; /* neither tells both */
+        return; /* a file has only one of idle time and count */
     uint16_t then = shm_clock_first(c);
     if (c->kind == SHM_CLOCK_HOW_OFTEN && count >= 0)
         then = shm_clock_of_count(c, (unsigned)count);

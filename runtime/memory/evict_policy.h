@@ -1,4 +1,5 @@
-/* evict_policy.h - which policy a database has, and which access clocks it needs.
+/* evict_policy.h - finds each database's eviction policy, and sets up the access clocks that it
+ * needs.
  *
  * The module also implements the functions of evict.h that concern policies and clocks.
  *
@@ -14,7 +15,7 @@
  * row, so the pointers can be compared. */
 const struct evict_rule *evict_policy_of(const struct engine *e, const struct database_limit *own);
 /* May every key of every database be evicted? Only such a server evicts before the data reach
- * maxmemory. Elsewhere the few keys that may go are often locks and sessions. */
+ * maxmemory. Elsewhere the few evictable keys are often locks and sessions. */
 bool evict_policy_is_cache(struct engine *e);
 
 #endif

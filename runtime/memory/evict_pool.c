@@ -12,7 +12,7 @@ evict_pool_add(struct evict_pool *p, const struct evict_candidate *k)
     unsigned at = 0;
     while (at < p->n && p->key[at].rank < k->rank)
         at++;
-    /* Of equal ones the newest go first: they share a shard, and so a transaction. */
+    /* Of equal ranks the newest are evicted first: they share a shard, and so a transaction. */
     for (; at < p->n && p->key[at].rank == k->rank; at++)
         if (p->key[at].word == k->word && p->key[at].clock == k->clock)
             return;

@@ -1,4 +1,5 @@
-/* evict_pool.h - the best candidates for eviction that sampling has found, in order of rank.
+/* evict_pool.h - the pool of the best candidates for eviction that sampling has found, in order of
+ * rank.
  *
  * A candidate names a slot of the index and its content. Nothing keeps it valid: the process that
  * evicts it checks the slot again. So sampling need not read or hash a key.
@@ -15,7 +16,7 @@
 #define EVICT_POOL_SIZE (16u + EVICT_BATCH) /* a batch leaves as many as Redis's pool has */
 
 struct evict_candidate {
-    uint64_t rank;   /* larger goes sooner */
+    uint64_t rank;   /* larger is evicted sooner */
     uint64_t prefix; /* of its segment */
     uint64_t word;   /* that its slot held */
     uint16_t bucket : 8, slot : 8;

@@ -1,4 +1,4 @@
-/* evict_rule.h - what each maxmemory-policy means.
+/* evict_rule.h - the table that says how each maxmemory-policy chooses keys.
  *
  * Process: all. Locks: none.
  */
@@ -24,7 +24,7 @@ enum evict_policy {
 
 struct evict_rule {
     bool volatile_only;
-    enum { BY_CLOCK, BY_EXPIRY, BY_CHANCE, BY_NOTHING } by; /* BY_NOTHING: no key may go */
+    enum { BY_CLOCK, BY_EXPIRY, BY_CHANCE, BY_NOTHING } by; /* BY_NOTHING: no eviction */
     enum shm_clock_kind clock;
     bool changes_only; /* reads leave the clock as it is */
 };

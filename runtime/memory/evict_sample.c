@@ -9,7 +9,7 @@
 #include "runtime/value/type_value.h"
 #include "shm/index/shm_table.h"
 
-#define SEGMENTS_MAX 256u /* looked at for volatile keys under one lock */
+#define SEGMENTS_MAX 256u /* searched for volatile keys under one lock */
 #define SEGMENT_SLOTS (SHM_SEGMENT_BUCKETS_MAX * SHM_BUCKET_SLOTS)
 #define SAMPLES_MAX (1 << 20) /* more than a segment of every shard holds */
 #define LRFU_SAMPLES 3u /* times maxmemory-samples: the large keys that it looks for are rare */
@@ -17,10 +17,10 @@
 #define BUCKET_KEYS 3u  /* in a bucket that is half full */
 #define SHARD_DRAWS 32u /* from one count of all shards, whose lines other processes write */
 
-/* Takes the change streams, which never go, off a count of keys. Else a write would wait for ever
- * for the eviction of a stream that is the last key. */
+/* Subtracts the change streams, which are never evicted, from a count of keys. Else a write would
+ * wait for ever for the eviction of a stream that is the last key. */
 static APART uint64_t
-less_streams(
+minus_change_streams(
     const struct engine *e, const struct evict_group *g, unsigned shard, unsigned db, uint64_t keys)
 {
     const struct change_events *all = e->exec.change_events;
@@ -30,18 +30,18 @@ less_streams(
     return keys;
 }
 
-/* Counts the keys of other nodes' slots, which never go: a move would apply the source's later
- * writes to a missing key, and so make it a part of its value. */
+/* Counts the keys of other nodes' slots, which are never evicted: a move would apply the source's
+ * later writes to a missing key, which would then have only a part of its value. */
 static inline uint64_t
 foreign_keys(const struct engine *e, unsigned shard, unsigned db)
 {
     return db == 0 ? exec_cluster_count_elsewhere_in(e, shard) : 0;
 }
 
-/* Keys of one database of a shard that may go, and are the group's. Nobody counts the foreign keys
- * that expire, so this may be too low. If it were too high, a write could wait for ever. */
+/* Counts the group's evictable keys in one database of a shard. Nobody counts the foreign keys that
+ * expire, so this may be too low. If it were too high, a write could wait for ever. */
 static inline uint64_t
-choice(const struct engine *e, const struct evict_group *g, unsigned shard, unsigned db)
+evictable_keys(const struct engine *e, const struct evict_group *g, unsigned shard, unsigned db)
 {
     const volatile struct shm_dbroot_sh *root = shm_region_dbroot(e->region, shard, db);
     uint64_t keys = g->policy->volatile_only ? root->expires : root->tree.count;
@@ -50,7 +50,7 @@ choice(const struct engine *e, const struct evict_group *g, unsigned shard, unsi
     const uint64_t foreign = foreign_keys(e, shard, db);
     keys -= foreign < keys ? foreign : keys;
     if (change_events_are_on(e))
-        keys = less_streams(e, g, shard, db, keys);
+        keys = minus_change_streams(e, g, shard, db, keys);
     return database_limit_of(&e->exec.limits, db) == g->of ? keys : 0;
 }
 
@@ -61,9 +61,9 @@ evict_sample_count(const struct engine *e, const struct evict_group *g, unsigned
     if (g->policy->by == BY_NOTHING)
         return 0;
     if (g->of)
-        return choice(e, g, shard, g->of->db);
+        return evictable_keys(e, g, shard, g->of->db);
     for (unsigned db = 0; db < e->region->databases; db++)
-        keys += choice(e, g, shard, db);
+        keys += evictable_keys(e, g, shard, db);
     return keys;
 }
 
@@ -85,7 +85,7 @@ weighted_shard(struct engine *e)
     if (v->shard_draws++ % SHARD_DRAWS == 0 || v->keys_through[high] == 0) {
         uint64_t sum = 0;
         for (unsigned shard = 0; shard <= high; shard++)
-            v->keys_through[shard] = sum += choice(e, v->group, shard, 0);
+            v->keys_through[shard] = sum += evictable_keys(e, v->group, shard, 0);
         if (sum == 0)
             return 0;
     }
@@ -156,7 +156,7 @@ struct sampling {
     const struct shm_entry_sh **streams; /* the entries of its change streams */
 };
 
-/* Fills g->streams, and tells less_streams what is there. */
+/* Fills g->streams, and notes for minus_change_streams which streams exist. */
 static APART void
 find_streams(struct sampling *g)
 {
@@ -203,7 +203,7 @@ rank_by_density(const struct sampling *g, const struct shm_entry_sh *entry, uint
         bytes = shm_entry_bytes(entry);
     else if (long_read_any(e) &&
         long_read_has(e, g->db, g->tree.position_of(e->region, entry), entry))
-        return 0; /* it cannot go now */
+        return 0; /* it cannot be evicted now */
     else
         bytes = type_value_memory(e->region, entry, 1);
     return lrfu_sample(e, shm_clock_cohort(g->clock, clock), bytes + INDEX_BYTES);
@@ -219,7 +219,7 @@ rank_of(const struct sampling *g, const struct shm_entry_sh *entry, uint16_t clo
     return g->policy->by == BY_EXPIRY ? UINT64_MAX - (uint64_t)shm_entry_expiry(entry) : 0;
 }
 
-/* Lists up to `most` keys of a segment that may go, from a random slot on. Returns how many. */
+/* Lists up to `most` evictable keys of a segment, from a random slot on. Returns how many. */
 static unsigned
 list_samples(const struct sampling *g, const struct shm_segment_sh *s, unsigned most,
     struct sample to[SEGMENT_SLOTS])
@@ -335,7 +335,8 @@ random_segment(const struct sampling *g)
     return segment_within(g, (uint64_t)t->shard << 1 << (63 - t->skip_bits), t->skip_bits);
 }
 
-/* Samples a random segment. Volatile keys may be rare, so it goes on until one has some. */
+/* Samples a random segment. Volatile keys may be rare, so it tries further segments until one has
+ * some. */
 static unsigned
 sample_tree(const struct sampling *g, unsigned most)
 {
@@ -347,7 +348,7 @@ sample_tree(const struct sampling *g, unsigned most)
             return n;
         uint64_t next;
         if (!shm_table_behind(t, s, s->buckets - 1u, &next))
-            next = (uint64_t)t->shard << 1 << (63 - t->skip_bits); /* round to the shard's first */
+            next = (uint64_t)t->shard << 1 << (63 - t->skip_bits); /* wrap around */
         s = shm_table_segment(t, next);
     }
     /* A key may expire at SHM_NEVER itself. It is counted, so a write waits until it is found. */
@@ -367,7 +368,7 @@ evict_sample(struct engine *e, uint16_t shard, unsigned most, struct evict_pool 
     shm_tx_enter_read(&e->tx, &shard, 1);
     e->tx.patience_us = SHM_LOCK_PATIENT;
     for (unsigned db = 0; db < e->region->databases && e->tx.want == SHM_WANT_NOTHING; db++) {
-        if (choice(e, group, shard, db) == 0)
+        if (evictable_keys(e, group, shard, db) == 0)
             continue;
         const struct shm_entry_sh *streams[CHANGE_RULES_MAX];
         struct sampling g = {.engine = e,
@@ -378,7 +379,7 @@ evict_sample(struct engine *e, uint16_t shard, unsigned most, struct evict_pool 
             .foreign = foreign_keys(e, shard, db),
             .pool = pool,
             .streams = streams};
-        if (g.foreign >= g.tree.sh->count) /* the map has changed since `choice` */
+        if (g.foreign >= g.tree.sh->count) /* the map has changed since `evictable_keys` */
             continue;
         if (change_events_are_on(e))
             find_streams(&g);

@@ -1,4 +1,4 @@
-/* evict_state.h - what a process remembers between evictions, and how long it may evict.
+/* evict_state.h - a process's private eviction state, and its time budget for each turn.
  *
  * Only the evict modules include this. The module also implements evict_turn and evict_close.
  *
@@ -13,7 +13,7 @@
 
 #define EVICT_PATIENCE_US 50u /* for one shard's lock; then another shard's turn */
 
-/* Keys that go by one policy: those of a database in database-limit, or those of all others. */
+/* Keys that share one policy: those of a database in database-limit, or those of all others. */
 struct evict_group {
     const struct evict_rule *policy; /* that the pool was filled by */
     const struct database_limit *of; /* NULL: all others */
@@ -27,14 +27,14 @@ struct evict {
     unsigned ngroups;
     uint64_t limits_seen;      /* exec_state's, when the groups were made */
     bool counted;              /* this turn has seen that no shard waits for its accounts */
-    struct evict_group *group; /* whose keys go now */
-    enum evict_reason reason;  /* and why */
+    struct evict_group *group; /* whose keys are being evicted */
+    enum evict_reason reason;  /* the limit that demands it */
     uint64_t victim_bytes;     /* the mean size in the last transaction; 0: evict one key next */
     unsigned reclaim_shard;
     struct buf name;
     int64_t spent_ns;      /* in this turn */
     uint64_t buffer_bytes; /* of this worker's clients: the least since it last measured for them */
-    /* In a cluster: a recent count of the keys that may go in shards 0 to i, and draws from it. */
+    /* In a cluster: a recent count of the evictable keys in shards 0 to i, and draws from it. */
     uint64_t keys_through[SHM_SHARDS_MAX];
     unsigned shard_draws;
 };

@@ -35,7 +35,7 @@ is_change_stream(const struct tally *t, const struct shm_entry_sh *entry)
 }
 
 static bool
-counts(const struct tally *t, const struct shm_entry_sh *entry)
+is_counted_key(const struct tally *t, const struct shm_entry_sh *entry)
 {
     const bool expires = entry->flags & SHM_ENTRY_EXPIRES;
     if (t->counted == LASTING_KEYS)
@@ -53,7 +53,7 @@ tally_segment(void *arg, struct shm_segment_sh *s)
     for (unsigned i = 0; i < s->buckets * SHM_BUCKET_SLOTS; i++) {
         const uint64_t word = s->bucket[i / SHM_BUCKET_SLOTS].slot[i % SHM_BUCKET_SLOTS];
         const struct shm_entry_sh *entry = word ? shm_at(r, word << 16 >> 16) : NULL;
-        if (entry && counts(t, entry))
+        if (entry && is_counted_key(t, entry))
             t->bytes += type_value_memory(r, entry, VALUE_SAMPLES) +
                 (t->counted == LASTING_KEYS ? INDEX_BYTES : 0);
     }
@@ -71,7 +71,7 @@ counted_in(const struct evict_rule *policy, const volatile struct shm_dbroot_sh 
     return ALL_KEYS;
 }
 
-/* Adds one segment, or passes over a tree. False: the shard is busy. */
+/* Adds one segment, or skips a tree. False: the shard is busy. */
 static bool
 survey_step(struct engine *e, struct evict_survey *s, bool lasting)
 {

@@ -1,7 +1,7 @@
-/* evict_survey.h - finds out whether eviction could free so many bytes, before any key goes.
+/* evict_survey.h - estimates whether eviction could free enough bytes, before any key is evicted.
  *
- * In a cache all data may go. Otherwise the survey adds up the keys that may, in steps, and stops
- * as soon as they are enough. So it reads no more keys than the eviction would.
+ * In a cache all data can be evicted. Otherwise the survey adds up the evictable keys, in steps,
+ * and stops as soon as they are enough. So it reads no more keys than the eviction would.
  *
  * Process: workers; e->evict must be open. Locks: takes one shard at a time. Crash: nothing changes.
  */

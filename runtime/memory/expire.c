@@ -21,9 +21,9 @@
 #define REST_NS 50000 /* for each segment of the server: some 300 times the cost of its head */
 #define REST_MAX_NS 2000000000
 #define EVICTION_REST_PART 50
-#define WORTH_A_SEGMENT 8u /* so many deleted keys cancel the rest for one segment */
-#define LATE_MS 100        /* workers help with a shard that has been due for so long, */
-#define HELP_CHANGES 256u  /* and check one shard after so many changes */
+#define WORTH_A_SEGMENT 8u /* this many deleted keys cancel the rest for one segment */
+#define LATE_MS 100        /* workers help with a shard that has been due this long */
+#define HELP_CHANGES 256u  /* they check one shard after this many changes */
 #define HELP_STEPS 1024u   /* after one turn, at most */
 #define REFUSAL_WAIT_MS 1000
 
@@ -110,7 +110,7 @@ end_pass(const struct engine *e, unsigned shard)
     pass->began_ms = 0;
 }
 
-/* Fills the batch from the cursor on. False: the next segment is the housekeeper's. */
+/* Fills the batch from the cursor on. False: only the housekeeper may sweep the next segment. */
 static bool
 continue_pass(struct engine *e, const struct expire_sweep *sweep, struct expire_batch *b)
 {
@@ -143,7 +143,7 @@ continue_pass(struct engine *e, const struct expire_sweep *sweep, struct expire_
 
 /* ---- a round ---- */
 
-/* False: this process cannot go on in the shard now. */
+/* False: this process cannot continue in the shard now. */
 static bool
 fill_batch(struct engine *e, struct expire_sweep *sweep, struct expire_batch *b)
 {
@@ -182,7 +182,7 @@ delete_batch(struct engine *e, struct expire_sweep *sweep, struct expire_batch *
     return deleted;
 }
 
-/* False: this process cannot go on in the shard now. */
+/* False: this process cannot continue in the shard now. */
 static bool
 sweep_shard(struct engine *e, struct expire_sweep *sweep)
 {
@@ -268,7 +268,7 @@ expire_next_ms(const struct engine *e)
 
 /* ---- writers ---- */
 
-/* At a random shard, so that writers rarely meet. */
+/* It starts at a random shard, so that writers rarely meet. */
 static bool
 begin_own_round(
     struct engine *e, struct expire_sweep *sweep, enum expire_urgency urgency, int64_t before_ms)

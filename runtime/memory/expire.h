@@ -1,10 +1,10 @@
 /* expire.h - the sweep, which deletes expired keys that no client asks for.
  *
  * Each shard knows when its next key expires (struct shm_due_sh), and so does each segment of its
- * index. Once that time has come, a pass visits the shard's segments, and in those that are due
- * reads the buckets that are (shm_hints.h). The pass's cursor is shared, so any process can make
- * the next step: the housekeeper, a worker that sees it fall behind, or a write that lacks room.
- * After a pass that found little, the shard rests in proportion to its size.
+ * index. Once that time has come, a pass visits the shard's segments, and reads the due buckets of
+ * the due segments (shm_hints.h). The pass's cursor is shared, so any process can make the next
+ * step: the housekeeper, a worker that sees it fall behind, or a write that lacks room. After a
+ * pass that found little, the shard rests in proportion to its size.
  *
  * A replica deletes only keys that its own clients have given an expiry.
  *
@@ -24,9 +24,9 @@
 #define EXPIRE_ANY_DB UINT32_MAX
 
 enum expire_urgency {
-    EXPIRE_REGULAR,         /* shards get their rest */
-    EXPIRE_BEFORE_EVICTION, /* a fiftieth of it */
-    EXPIRE_BEFORE_REFUSAL,  /* none */
+    EXPIRE_REGULAR,         /* shards rest for their full time */
+    EXPIRE_BEFORE_EVICTION, /* for a fiftieth of it */
+    EXPIRE_BEFORE_REFUSAL,  /* not at all */
 };
 
 /* One round over the shards. Private; starts as zeros. */
@@ -37,10 +37,11 @@ struct expire_sweep {
     unsigned shard, shards_done;
     bool skipped;         /* a due shard was busy */
     bool starved;         /* the region is too full to remove fields */
-    bool awaited;         /* others slept for the last step's lock, and need a moment to take it */
-    unsigned db;          /* in which the last step has freed */
-    uint64_t freed_bytes; /* about so much */
-    /* A large hash whose fields expire: it takes many steps, and other keys have theirs between. */
+    bool awaited;         /* others slept on the last step's lock, and need a moment to take it */
+    unsigned db;          /* in which the last step has freed memory */
+    uint64_t freed_bytes; /* about how much */
+    /* A large hash whose fields expire. It takes many steps, which alternate with those for other
+     * keys. */
     struct {
         bool any;
         struct buf key; /* may be empty */
@@ -57,7 +58,8 @@ bool expire_step(struct engine *e, struct expire_sweep *sweep);
 /* The wall clock in milliseconds before which no shard is due, unless a client writes. */
 int64_t expire_next_ms(const struct engine *e);
 
-/* A worker, after each turn. If the sweep is late, it sweeps in proportion to its own writes. */
+/* A worker calls this after each turn. If the sweep is late, it sweeps in proportion to the
+ * worker's writes. */
 void expire_help(struct engine *e);
 /* Sweeps until `goal` bytes of a database or of EXPIRE_ANY_DB are freed, in a bounded number of
  * steps. Returns about how many it freed. */

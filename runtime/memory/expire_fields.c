@@ -11,24 +11,24 @@
 #include "runtime/server/moving.h"
 #include "shm/index/shm_timed.h"
 
-/* How the log and listeners hear of a removal. */
-static const struct words {
+/* How a removal is logged and published. */
+static const struct removal_words {
     const char *command, *event, *detail;
     enum keyspace_class class;
 } hash_words = {"HDEL", "hexpired", "fields", KEYSPACE_HASH},
   set_words = {"SREM", "sexpired", "members", KEYSPACE_SET};
 
-/* Names of removed fields, one behind the other, until the log has them. */
-struct gone {
-    const struct words *words;
+/* The names of removed fields, one after the other, until they are logged. */
+struct removed_fields {
+    const struct removal_words *words;
     struct buf names;
     struct buf lengths; /* size_t each */
 };
 
 static void
-note_gone(void *arg, const struct string_view *field)
+note_removed(void *arg, const struct string_view *field)
 {
-    struct gone *g = arg;
+    struct removed_fields *g = arg;
     buf_append(&g->lengths, &field->len, sizeof field->len);
     if (!buf_reserve(&g->names, field->len))
         return;
@@ -37,14 +37,14 @@ note_gone(void *arg, const struct string_view *field)
 }
 
 static size_t
-count_of(const struct gone *g)
+count_of(const struct removed_fields *g)
 {
     return g->lengths.len / sizeof(size_t);
 }
 
 /* HDEL key field ..., or SREM. False: no private memory. */
 static bool
-log_gone(struct cmd *c, const struct key_ref *ref, const struct gone *g)
+log_removed(struct cmd *c, const struct key_ref *ref, const struct removed_fields *g)
 {
     size_t n = count_of(g);
     struct shm_effect_arg *args = malloc((n + 2) * sizeof *args);
@@ -68,7 +68,7 @@ log_gone(struct cmd *c, const struct key_ref *ref, const struct gone *g)
 
 /* The names as a list of field_events.h, which the caller frees. */
 static struct buf
-list_gone(const struct gone *g)
+list_removed(const struct removed_fields *g)
 {
     struct buf fields = {0};
     for (size_t i = 0, at = 0, len; i < count_of(g); i++, at += len) {
@@ -79,17 +79,17 @@ list_gone(const struct gone *g)
 }
 
 static void
-publish_gone(struct cmd *c, const struct key_ref *ref, const struct gone *g)
+publish_removed(struct cmd *c, const struct key_ref *ref, const struct removed_fields *g)
 {
-    struct buf fields = list_gone(g);
+    struct buf fields = list_removed(g);
     field_events_publish(c, ref, g->words->event, &fields);
 }
 
 /* Change streams get the names in the field `fields` or `members`. */
 static void
-stream_gone(struct cmd *c, const struct key_ref *ref, const struct gone *g)
+stream_removed(struct cmd *c, const struct key_ref *ref, const struct removed_fields *g)
 {
-    struct buf fields = list_gone(g), detail = {.failed = buf_failed(&fields)};
+    struct buf fields = list_removed(g), detail = {.failed = buf_failed(&fields)};
     struct string_view word;
     type_string_view_bytes(&word, "", 0);
     change_events_add_word(&detail, g->words->detail, &word);
@@ -102,7 +102,8 @@ stream_gone(struct cmd *c, const struct key_ref *ref, const struct gone *g)
 
 /* Deletes a hash that has become empty, and reports the change. False: tx->want. */
 static bool
-report_gone(struct cmd *c, struct key_ref *ref, struct type_at *h, const struct gone *g)
+report_removed(
+    struct cmd *c, struct key_ref *ref, struct type_at *h, const struct removed_fields *g)
 {
     bool emptied = type_hash_length(h) == 0;
     if (emptied && !keyspace_delete(c, ref))
@@ -113,9 +114,9 @@ report_gone(struct cmd *c, struct key_ref *ref, struct type_at *h, const struct 
     keyspace_event(
         c, ref, (enum keyspace_class)(g->words->class | KEYSPACE_EXPIRED), g->words->event);
     if (field_events_are_on(c, g->words->class))
-        publish_gone(c, ref, g);
+        publish_removed(c, ref, g);
     if (change_events_are_on(c->engine))
-        stream_gone(c, ref, g);
+        stream_removed(c, ref, g);
     if (emptied) {
         h->entry = NULL;
         keyspace_event(c, ref, KEYSPACE_GENERIC, "del");
@@ -123,13 +124,13 @@ report_gone(struct cmd *c, struct key_ref *ref, struct type_at *h, const struct 
     return true;
 }
 
-/* What follows from the removal, unless that has failed. Frees the names in any case. */
+/* Logs and reports the removal, unless it has failed. Frees the names in any case. */
 static bool
-settle(struct cmd *c, struct key_ref *ref, struct type_at *h, struct gone *g)
+finish_removal(struct cmd *c, struct key_ref *ref, struct type_at *h, struct removed_fields *g)
 {
     g->words = h->type == SHM_TYPE_SET ? &set_words : &hash_words;
     bool ok = c->tx->want == SHM_WANT_NOTHING &&
-        (count_of(g) == 0 || (log_gone(c, ref, g) && report_gone(c, ref, h, g)));
+        (count_of(g) == 0 || (log_removed(c, ref, g) && report_removed(c, ref, h, g)));
     buf_destroy(&g->names);
     buf_destroy(&g->lengths);
     return ok;
@@ -139,11 +140,11 @@ bool
 expire_fields_step(struct cmd *c, struct key_ref *ref, struct type_hash_sweep *s, bool *more)
 {
     struct type_at h;
-    struct gone g = {0};
+    struct removed_fields g = {0};
     struct type_hash_sweep before = *s;
     keyspace_value(c, ref, shm_entry_type(ref->place.entry), &h);
-    bool swept = type_hash_sweep(&h, s, cmd_now(c), note_gone, &g, more);
-    bool ok = settle(c, ref, &h, &g) && swept;
+    bool swept = type_hash_sweep(&h, s, cmd_now(c), note_removed, &g, more);
+    bool ok = finish_removal(c, ref, &h, &g) && swept;
     *more &= h.entry != NULL;
     if (!ok)
         *s = before;
@@ -175,17 +176,17 @@ expire_fields_of_sources(struct cmd *c, unsigned target)
 
 /* Removes the field if it is there and has expired. False: tx->want. */
 static bool
-remove_expired(struct type_at *h, const char *name, size_t len, struct gone *g)
+remove_expired(struct type_at *h, const char *name, size_t len, struct removed_fields *g)
 {
     struct string_view field;
     int64_t now_ms = h->now_ms;
-    h->now_ms = 0; /* all are shown */
+    h->now_ms = 0; /* shows expired fields too */
     int64_t expiry_ms = type_hash_expiry(h, name, len);
     h->now_ms = now_ms;
     if (expiry_ms < 0 || expiry_ms >= now_ms)
         return true;
     type_string_view_bytes(&field, name, len);
-    note_gone(g, &field);
+    note_removed(g, &field);
     return type_hash_delete(h, name, len) == 1;
 }
 
@@ -193,18 +194,18 @@ bool
 expire_fields_named_slowly(
     struct cmd *c, struct key_ref *ref, struct type_at *h, int first, int step, int n)
 {
-    struct gone g = {0};
+    struct removed_fields g = {0};
     bool ok = true;
     for (int i = first; n > 0 && ok; n--, i += step)
         ok = remove_expired(h, cmd_arg(c, i), cmd_arg_len(c, i), &g);
-    return settle(c, ref, h, &g) && ok;
+    return finish_removal(c, ref, h, &g) && ok;
 }
 
 bool
 expire_field_read(
     struct cmd *c, struct key_ref *ref, struct type_at *h, const char *name, size_t len)
 {
-    struct gone g = {0};
+    struct removed_fields g = {0};
     bool stores = c->tx->active && !c->reads_only && !c->engine->exec.follows &&
         !moving_is_on(c->engine->control);
     if (!stores || !type_hash_hides(h))
@@ -213,7 +214,7 @@ expire_field_read(
         return false;
     keyspace_value(c, ref, SHM_TYPE_HASH, h);
     bool ok = remove_expired(h, name, len, &g);
-    return settle(c, ref, h, &g) && ok;
+    return finish_removal(c, ref, h, &g) && ok;
 }
 
 void

@@ -1,6 +1,6 @@
-/* expire_fields.h - removes fields of hashes whose time is over: in the log it is an HDEL, for
- * listeners one event `hexpired`, and the key goes with its last field. The same for members of
- * sets, with SREM and `sexpired`.
+/* expire_fields.h - removes the expired fields of a hash, and the key with its last field. It logs
+ * an HDEL, and publishes one event `hexpired`. It does the same for members of sets, with SREM and
+ * `sexpired`.
  *
  * Locks: the key's shard, in a transaction. Fails: false with tx->want.
  */
@@ -10,13 +10,13 @@
 #include "runtime/exec/keyspace.h"
 #include "runtime/value/type_hash_timed.h"
 
-/* One step of a sweep over a key that keyspace_write or keyspace_find has found for writing. *more:
- * it is a large hash, and the next step goes on from where `s` stands. */
+/* Runs one step of a sweep over a key that keyspace_write or keyspace_find has found for writing.
+ * *more: it is a large hash, and the next step continues from `s`. */
 bool expire_fields_step(struct cmd *c, struct key_ref *ref, struct type_hash_sweep *s, bool *more);
 
-/* For commands that write fields, before they look at them: n arguments from number `first` on, each
- * `step` further, name fields. Those that have expired go, so that the command means the same when
- * the log is run again, where nothing expires by itself. *h may be without an entry afterwards. */
+/* A command that writes fields calls this before it reads them. The fields are n arguments from
+ * number `first` on, `step` apart. It removes the expired ones, so that the command means the same
+ * in a replay, where nothing expires by itself. *h may have no entry afterwards. */
 bool expire_fields_named_slowly(
     struct cmd *c, struct key_ref *ref, struct type_at *h, int first, int step, int n);
 static inline bool

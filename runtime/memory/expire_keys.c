@@ -22,7 +22,7 @@ note_name(struct expire_batch *f, const struct shm_entry_sh *e)
     struct string_view name;
     type_string_view_key(&name, f->r, e);
     if (!buf_reserve(&f->names, name.len)) {
-        f->full = true; /* what was noted goes first */
+        f->full = true; /* the noted keys are deleted first */
         return;
     }
     type_string_copy(&name, 0, f->names.data + f->names.len, name.len);
@@ -36,19 +36,19 @@ has_expired(const struct expire_batch *f, const struct shm_entry_sh *e)
     return (e->flags & SHM_ENTRY_EXPIRES) && shm_entry_expiry(e) < f->now;
 }
 
-/* Is it not for this server to say that the key's time is over, or that of a field? */
+/* Must this server leave the expired key, or its fields, alone for now? */
 static bool
-is_kept(const struct expire_batch *f, const struct shm_entry_sh *e)
+must_stay(const struct expire_batch *f, const struct shm_entry_sh *e)
 {
     const struct exec_cluster *c = f->engine->exec.cluster;
     if (long_read_any(f->engine) &&
         long_read_has(f->engine, f->db, shm_table_key_position(f->r, e), e))
-        return true; /* until then */
+        return true; /* until the long read ends */
     bool itself = has_expired(f, e);
     const uint32_t own_class = shm_entry_is(e, SHM_TYPE_SET) ? KEYSPACE_SET : KEYSPACE_HASH;
     const uint32_t classes = KEYSPACE_EXPIRED | (itself ? 0 : own_class | KEYSPACE_GENERIC);
     if (change_events_are_on(f->engine) && change_events_must_wait(f->engine, f->db, e, classes))
-        return true; /* so that the other keys of the batch can go */
+        return true; /* so that the batch's other keys can be deleted */
     return (f->own && !(itself && (e->flags & SHM_ENTRY_OWN))) || (f->keys_only && !itself) ||
         (c && c->is_elsewhere(f->engine, shm_table_key_position(f->r, e)));
 }
@@ -88,7 +88,7 @@ note_bucket(struct expire_batch *f, const struct shm_bucket_sh *b)
         f->looked++;
         if (earliest < 0)
             continue;
-        if (earliest >= f->now || is_kept(f, e)) {
+        if (earliest >= f->now || must_stay(f, e)) {
             first = MIN(first, earliest);
             continue;
         }
@@ -131,8 +131,8 @@ note_buckets(
     return first;
 }
 
-/* Notes the expired keys of a segment. If there is none, the time before which it need not be looked through again is known: it is
- * stored without a note for undo, because it is true whatever becomes of the transactions to come. */
+/* Notes the expired keys of a segment. If there is none, it stores the segment's earliest expiry.
+ * That needs no undo record, because it stays true whether later transactions commit or not. */
 static void
 note_expired(struct expire_batch *f, struct shm_segment_sh *s)
 {
@@ -162,9 +162,9 @@ expire_keys_note(void *batch, struct shm_segment_sh *s)
     f->min_expiry = s->min_expiry;
 }
 
-/* Was the key's expiry given by a client of this server, still? */
+/* Does the key still have an expiry that a client of this replica gave it? */
 static bool
-is_own(struct cmd *c, unsigned db, const char *name, size_t len)
+has_local_expiry(struct cmd *c, unsigned db, const char *name, size_t len)
 {
     struct key_ref ref;
     uint64_t position = shm_table_position(c->engine->region, name, len, c->engine->cluster);
@@ -172,15 +172,15 @@ is_own(struct cmd *c, unsigned db, const char *name, size_t len)
         (ref.place.entry->flags & SHM_ENTRY_OWN);
 }
 
-/* What the process has counted as expired. */
-struct counts {
+/* The process's counts of expired keys and fields. */
+struct expired_counts {
     uint64_t keys, fields;
 };
 
-/* False: the transaction is undone, and the counts are as `before`. *starved tells then whether a
- * full region was the reason. */
+/* False: the transaction is undone, the counts are as `before`, and *starved says whether a full
+ * region was the reason. */
 static bool
-commit_counted(struct cmd *c, struct counts before, bool *starved)
+commit_counted(struct cmd *c, struct expired_counts before, bool *starved)
 {
     struct engine *e = c->engine;
     struct control_slot_sh *own = &e->control->slot[e->slot];
@@ -195,9 +195,10 @@ commit_counted(struct cmd *c, struct counts before, bool *starved)
     return false;
 }
 
-/* ---- fields of hashes, and members of sets, which lie in the same way ---- */
+/* ---- fields of hashes, and members of sets, which are stored alike --------------------------- */
 
-/* Removes a key's expired fields. A large hash is noted for steps of its own, unless there is one: then its turn comes. */
+/* Removes a key's expired fields. A large hash is noted for steps of its own; if one is noted
+ * already, it waits for a later pass. */
 static void
 expire_fields(struct cmd *c, struct expire_sweep *sweep, struct key_ref *ref)
 {
@@ -214,7 +215,7 @@ expire_fields(struct cmd *c, struct expire_sweep *sweep, struct key_ref *ref)
     }
 }
 
-/* Is it still this server's to remove them? */
+/* Finds the large hash again, if this server may still remove its fields. */
 static bool
 find_large(struct cmd *c, const struct expire_sweep *sweep, uint64_t position, struct key_ref *ref)
 {
@@ -231,7 +232,7 @@ expire_keys_large_step(struct engine *e, struct expire_sweep *sweep)
     struct cmd c;
     struct key_ref ref;
     struct type_hash_sweep at = sweep->fields.at;
-    const struct counts before = {e->exec.expired, e->exec.expired_fields};
+    const struct expired_counts before = {e->exec.expired, e->exec.expired_fields};
     uint64_t position = shm_table_position(
         e->region, buf_head(&sweep->fields.key), sweep->fields.key.len, e->cluster);
     uint16_t id = (uint16_t)shm_region_shard(e->region, position);
@@ -250,14 +251,14 @@ expire_keys_large_step(struct engine *e, struct expire_sweep *sweep)
     }
 }
 
-/* A look-up for writing deletes an expired key. Of a key that it finds, fields have expired. */
+/* A lookup for writing deletes an expired key. If it finds the key, only fields have expired. */
 bool
 expire_keys_delete(struct engine *e, struct expire_sweep *sweep, const struct expire_batch *f)
 {
     struct cmd c;
     const unsigned db = f->db;
     uint16_t id = (uint16_t)sweep->shard;
-    const struct counts before = {e->exec.expired, e->exec.expired_fields};
+    const struct expired_counts before = {e->exec.expired, e->exec.expired_fields};
     if (!own_write_begin(&c, e, &id, 1, expire_patience_us(sweep)))
         return false;
     const char *name = f->names.data;
@@ -265,7 +266,7 @@ expire_keys_delete(struct engine *e, struct expire_sweep *sweep, const struct ex
         SHM_FOLLOWS; /* the role may have changed since they were noted */
     for (unsigned i = 0; i < f->n && e->tx.want == SHM_WANT_NOTHING; name += f->len[i++]) {
         struct key_ref ref;
-        if ((!own || is_own(&c, db, name, f->len[i])) &&
+        if ((!own || has_local_expiry(&c, db, name, f->len[i])) &&
             keyspace_find(&c, db, name, f->len[i], true, &ref) && !own && !f->keys_only &&
             shm_entry_due(ref.place.entry) < cmd_now(&c))
             expire_fields(&c, sweep, &ref);

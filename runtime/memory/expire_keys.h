@@ -21,7 +21,7 @@ struct expire_batch {
     uint64_t bytes;      /* about what the expired keys and fields take */
     uint64_t fields;     /* of its hashes that are not large */
     bool own;            /* only keys with SHM_ENTRY_OWN */
-    bool keys_only;      /* no key for its fields alone */
+    bool keys_only;      /* skip keys of which only fields have expired */
     bool full;           /* the last segment has more */
     bool has_large_hash; /* with expired fields */
     size_t len[EXPIRE_BATCH_KEYS];

@@ -18,8 +18,8 @@ enum mark { MARK_CHARGE = 1, MARK_COMPACT = 2, MARK_SLOW = 3 }; /* percent above
 #define FAILURES_MAX 16u
 #define HOPE_TURNS 500u
 #define TURN_NS 1000000
-#define REST_NS 10000000        /* for each REST_BYTES of the limit, */
-#define QUIET_REST_NS 500000000 /* or this while the footprint does not grow */
+#define REST_NS 10000000        /* for each REST_BYTES of the limit */
+#define QUIET_REST_NS 500000000 /* the same while the footprint does not grow */
 #define REST_BYTES (256u << 20)
 
 static uint64_t

@@ -1,4 +1,5 @@
-/* footprint.h - keeps the memory that the data really take close to maxmemory.
+/* footprint.h - limits fragmentation, so that the memory that the data really take stays close to
+ * maxmemory.
  *
  * maxmemory counts blocks in use, but the machine gives whole spans. The footprint is what maxmemory
  * counts plus the idle bytes in those spans. Three measures limit it, each at 2 MB above:
@@ -27,13 +28,13 @@ struct footprint {
     unsigned failures;     /* of the walk's last steps */
     unsigned fruitless;    /* shards in a row that gained nothing */
     unsigned hope;         /* turns for which writes may be slowed down without a further gain */
-    int64_t rested_ns;     /* when a fruitless round ended, or 0; */
-    uint64_t rested_above; /* the footprint was so many bytes above maxmemory then */
+    int64_t rested_ns;     /* when a fruitless round ended, or 0 */
+    uint64_t rested_above; /* the footprint's bytes above maxmemory then */
     struct throttle throttle;
     uint64_t residue[SHM_SHARDS_MAX]; /* idle bytes after the last visit */
 };
 
-/* About a millisecond of the housekeeper's work. */
+/* Does about a millisecond of the housekeeper's work. */
 enum room_work footprint_turn(struct footprint *f, struct engine *e);
 
 #endif

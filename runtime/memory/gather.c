@@ -1,7 +1,7 @@
 /* gather.c - see gather.h.
  *
  * A cursor advances only if the transaction's budget was enough for all that lay there. Otherwise
- * the next step looks at the same blocks again, and those that have moved cost nothing.
+ * the next step visits the same blocks again, and those that have moved cost nothing.
  */
 #include "runtime/memory/gather.h"
 
@@ -14,17 +14,17 @@
 #define STEP_LOOKS 64 /* buckets and leaves in one transaction */
 #define SEGMENT_SLOTS (SHM_SEGMENT_BUCKETS_MAX * SHM_BUCKET_SLOTS)
 
-struct step {
+struct compact_step {
     struct gather *gather;
     struct shm_move *move;
     struct shm_region *region;
     int looks;
-    struct shm_entry_sh *large; /* the bucket's first value with a root block, */
+    struct shm_entry_sh *large; /* the bucket's first value with a root block */
     uint64_t large_position;    /* and its position */
 };
 
 static bool
-may_look(struct step *s)
+take_step_budget(struct compact_step *s)
 {
     return s->looks-- > 0 && shm_move_may_go_on(s->move);
 }
@@ -32,7 +32,7 @@ may_look(struct step *s)
 /* ---- entries ---- */
 
 static void
-gather_chain(struct step *s, char *chain)
+compact_chain(struct compact_step *s, char *chain)
 {
     void *ref = chain + offsetof(struct hash_chain_sh, head);
     shm_off old;
@@ -52,7 +52,7 @@ gather_chain(struct step *s, char *chain)
 
 /* A collection keeps only some of its room to grow, or each move would enlarge it. */
 static void
-move_entry(struct step *s, struct shm_place *p)
+move_entry(struct compact_step *s, struct shm_place *p)
 {
     const size_t bytes = shm_entry_bytes(p->entry);
     const size_t own = shm_block_size(s->region, shm_off_of(s->region, p->entry));
@@ -62,7 +62,7 @@ move_entry(struct step *s, struct shm_place *p)
 
 /* Moves all that an entry refers to, except for a root block. */
 static void
-gather_blocks(struct step *s, struct shm_entry_sh *entry)
+compact_blocks(struct compact_step *s, struct shm_entry_sh *entry)
 {
     const enum type_body body = type_body(entry);
     if (entry->flags & SHM_ENTRY_KEYBLOB)
@@ -70,24 +70,24 @@ gather_blocks(struct step *s, struct shm_entry_sh *entry)
     if (body == TYPE_BODY_BLOB)
         shm_move_blob(s->move, shm_entry_value(entry));
     else if (body == TYPE_BODY_CHAIN)
-        gather_chain(s, shm_entry_value(entry));
+        compact_chain(s, shm_entry_value(entry));
 }
 
 static void
-gather_entry(struct step *s, struct shm_place *p)
+compact_entry(struct compact_step *s, struct shm_place *p)
 {
     if (shm_move_wants_entry(s->move, shm_off_of(s->region, p->entry)))
         move_entry(s, p);
-    gather_blocks(s, p->entry);
+    compact_blocks(s, p->entry);
 }
 
 /* ---- large values ---- */
 
 static void
-gather_member(void *arg, uint64_t position, struct shm_place *p)
+compact_member(void *arg, uint64_t position, struct shm_place *p)
 {
     (void)position;
-    gather_entry(arg, p);
+    compact_entry(arg, p);
 }
 
 static void
@@ -99,7 +99,8 @@ skip_segment(void *arg, struct shm_segment_sh *segment)
 
 /* Members of a sorted set move with their records, {score, member}, which refer to them too. */
 static void
-gather_ordered(struct step *s, const struct shm_tree *members, struct shm_records_leaf_sh *leaf)
+compact_ordered(
+    struct compact_step *s, const struct shm_tree *members, struct shm_records_leaf_sh *leaf)
 {
     for (size_t i = leaf->from; i < (size_t)leaf->from + leaf->head.count; i++) {
         uint64_t *ref = &leaf->word[2 * i + 1];
@@ -110,7 +111,7 @@ gather_ordered(struct step *s, const struct shm_tree *members, struct shm_record
         const bool found = shm_table_find_entry(
             members, members->position_of(s->region, member), member, &p);
         xassert(found);
-        gather_entry(s, &p);
+        compact_entry(s, &p);
         if (p.entry != member)
             shm_tx_set64(s->move->tx, ref, shm_off_of(s->region, p.entry));
     }
@@ -118,7 +119,7 @@ gather_ordered(struct step *s, const struct shm_tree *members, struct shm_record
 
 /* One bucket or leaf of a part. False: that was its last one. */
 static bool
-gather_part(struct step *s, struct type_root_sh *root, unsigned part, uint64_t *place)
+compact_part(struct compact_step *s, struct type_root_sh *root, unsigned part, uint64_t *place)
 {
     const struct shm_tree members = shm_tree_of_fields(s->region, s->move->shard, &root->members);
     if (part == 0) {
@@ -127,20 +128,20 @@ gather_part(struct step *s, struct type_root_sh *root, unsigned part, uint64_t *
             return true;
         return type_root_sequence_count(s->large) > 0
             ? shm_table_walk(&members, place, skip_segment, NULL)
-            : shm_table_scan(&members, place, gather_member, s);
+            : shm_table_scan(&members, place, compact_member, s);
     }
     struct shm_seq_sh *sequence = type_root_sequences(root) + part - 1;
     if (*place >= sequence->count)
         return false;
     struct shm_leaf_sh *leaf = shm_move_leaf(s->move, sequence, place);
     if (type_has_members(s->large))
-        gather_ordered(s, &members, (void *)leaf);
+        compact_ordered(s, &members, (void *)leaf);
     return *place < sequence->count;
 }
 
 /* True: s->large is done. */
 static bool
-gather_large(struct step *s, struct gather_cursor *at)
+compact_large(struct compact_step *s, struct gather_cursor *at)
 {
     if (type_root(s->region, s->large)->members.keep) {
         s->gather->incomplete = true;
@@ -150,9 +151,9 @@ gather_large(struct step *s, struct gather_cursor *at)
         s->region, shm_move_block(s->move, shm_entry_value(s->large)));
     while (at->part <= type_root_sequence_count(s->large)) {
         uint64_t place = at->place;
-        if (!may_look(s))
+        if (!take_step_budget(s))
             return false;
-        const bool more = gather_part(s, root, at->part, &place);
+        const bool more = compact_part(s, root, at->part, &place);
         if (!shm_move_may_go_on(s->move))
             return false;
         at->place = more ? place : 0;
@@ -164,14 +165,14 @@ gather_large(struct step *s, struct gather_cursor *at)
 /* ---- keys ---- */
 
 static void
-gather_key(void *arg, uint64_t position, struct shm_place *p)
+compact_key(void *arg, uint64_t position, struct shm_place *p)
 {
-    struct step *s = arg;
+    struct compact_step *s = arg;
     if (long_read_has(s->gather->engine, s->gather->at.db, position, p->entry)) {
         s->gather->incomplete = true;
         return;
     }
-    gather_entry(s, p);
+    compact_entry(s, p);
     if (type_body(p->entry) == TYPE_BODY_ROOT && type_row(p->entry)->blobs == 0 &&
         (!s->large || position < s->large_position)) {
         s->large = p->entry;
@@ -198,7 +199,8 @@ list_entries(
 /* A scan hashes each key several times to keep the order of positions, which only large values
  * need. This hashes just the keys that move. False: the segment has to be scanned. */
 static bool
-gather_segment(struct step *s, const struct shm_tree *keys, const struct shm_segment_sh *segment)
+compact_segment(
+    struct compact_step *s, const struct shm_tree *keys, const struct shm_segment_sh *segment)
 {
     shm_off entries[SEGMENT_SLOTS];
     if (long_read_any(s->gather->engine))
@@ -215,7 +217,7 @@ gather_segment(struct step *s, const struct shm_tree *keys, const struct shm_seg
             xassert(found);
             move_entry(s, &p);
         }
-        gather_blocks(s, p.entry);
+        compact_blocks(s, p.entry);
     }
     s->looks -= segment->buckets;
     return true;
@@ -223,26 +225,26 @@ gather_segment(struct step *s, const struct shm_tree *keys, const struct shm_seg
 
 /* True: the tree is done. */
 static bool
-gather_keys(struct step *s, const struct shm_tree *keys, struct gather_cursor *at)
+compact_keys(struct compact_step *s, const struct shm_tree *keys, struct gather_cursor *at)
 {
     const struct shm_segment_sh *segment = NULL;
-    while (may_look(s)) {
+    while (take_step_budget(s)) {
         uint64_t next = at->key;
         if (shm_table_segment(keys, next) != segment) {
             shm_move_index(s->move, keys, next);
             segment = shm_table_segment(keys, next);
         }
         s->large = NULL;
-        if (segment && next == segment->prefix && gather_segment(s, keys, segment))
+        if (segment && next == segment->prefix && compact_segment(s, keys, segment))
             shm_table_behind(keys, segment, segment->buckets - 1u, &next);
         else
-            shm_table_scan(keys, &next, gather_key, s);
+            shm_table_scan(keys, &next, compact_key, s);
         if (!shm_move_may_go_on(s->move))
             return false;
         if (s->large) {
             if (s->large_position != at->key)
                 *at = (struct gather_cursor){.db = at->db, .key = s->large_position};
-            if (!gather_large(s, at))
+            if (!compact_large(s, at))
                 return false;
             next = at->key + 1;
         }
@@ -261,10 +263,10 @@ begin_database(struct gather *g, unsigned db)
 }
 
 static void
-gather_locked(struct gather *g)
+compact_locked(struct gather *g)
 {
     struct shm_region *r = g->engine->region;
-    struct step s = {.gather = g, .move = &g->move, .region = r, .looks = STEP_LOOKS};
+    struct compact_step s = {.gather = g, .move = &g->move, .region = r, .looks = STEP_LOOKS};
     if (g->at.db == r->databases) { /* or a folded class would keep its empty span, and refill it */
         shm_alloc_give_spare(g->move.tx, g->move.shard);
         return;
@@ -275,7 +277,7 @@ gather_locked(struct gather *g)
         g->incomplete |= keys.sh->keep != 0;
         if (keys.sh->root) {
             shm_account_pay(g->move.tx, shm_payer_of_db(g->at.db));
-            if (!gather_keys(&s, &keys, &g->at))
+            if (!compact_keys(&s, &keys, &g->at))
                 return;
         }
         begin_database(g, g->at.db + 1);
@@ -302,7 +304,7 @@ gather_step(struct gather *g)
         return GATHER_LATER;
     shm_tx_enter(tx, &shard, 1);
     if (tx->want == SHM_WANT_NOTHING)
-        gather_locked(g);
+        compact_locked(g);
     if (tx->want != SHM_WANT_NOTHING)
         shm_tx_abort(tx);
     else if (shm_tx_commit(tx))

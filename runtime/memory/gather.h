@@ -1,4 +1,4 @@
-/* gather.h - compaction: a walk over one shard that empties its sparsest spans.
+/* gather.h - compacts one shard: moves blocks out of its sparsest spans, so that these become free.
  *
  * A span is freed only as a whole. A server that was full of values of a thousand bytes, and lost
  * nine in ten, would need as many spans as before, because each still has a block in use.
@@ -35,11 +35,11 @@ enum gather_result {
     GATHER_LATER, /* the lock is busy, or memory is short; nothing was done */
 };
 
-/* Plans a walk; g->move.sources tells what it may gain. `merges`: see shm_move_open. */
+/* Plans a walk; g->move.sources shows what it may gain. `merges`: see shm_move_open. */
 void gather_open(struct gather *g, struct engine *e, unsigned shard, bool merges);
-/* Outside of a transaction. */
+/* Call it outside of a transaction. */
 enum gather_result gather_step(struct gather *g);
-/* At any time; also for a struct of zeros. */
+/* It may be called at any time, also on a struct of zeros. */
 void gather_close(struct gather *g);
 
 #endif

@@ -7,7 +7,7 @@
 #include "lib/base/xassert.h"
 
 #define MEMORY_TICKS 384.0 /* after which an event weighs 1/e */
-#define PRIOR_HITS 2.0     /* the assumption weighs as much as so many hits in each cohort */
+#define PRIOR_HITS 2.0     /* the assumption weighs as much as this many hits in each cohort */
 #define PRIOR_TICKS 64.0   /* it halves a key's density at this age */
 #define PRIOR_PART 64.0    /* a cohort keeps this part of it, so hot keys outlast a short pause */
 #define RANK_UNIT 1024.0   /* of a byte with the mean density */

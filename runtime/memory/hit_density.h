@@ -10,7 +10,7 @@
  * samples lean on an assumption: recent and frequent use predicts more use.
  *
  * A clock counts at most one hit in a tick, so beyond some size no rate of hits would keep a key.
- * Therefore a busy key, which has more uses than idle ticks, goes after all others.
+ * Therefore a busy key, which has more uses than idle ticks, is evicted after all others.
  *
  * The module is pure: it has no clock, no random numbers and no shared memory.
  *
@@ -37,7 +37,8 @@ struct hit_density {
 
 /* Learns from the growth of `totals` in the `ticks` since the last call. Totals never fall. */
 void hit_density_learn(struct hit_density *d, const struct hit_counts *totals, uint64_t ticks);
-/* The rank of a key that takes `bytes`: larger goes sooner. Needs one hit_density_learn before. */
+/* The rank of a key that takes `bytes`: larger is evicted sooner. Needs one hit_density_learn
+ * before. */
 uint64_t hit_density_rank(const struct hit_density *d, unsigned cohort, uint64_t bytes);
 
 #endif

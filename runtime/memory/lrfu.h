@@ -1,4 +1,4 @@
-/* lrfu.h - what the processes share for allkeys-lrfu: its time, and the counts it learns from.
+/* lrfu.h - the shared state of allkeys-lrfu: its time, and the counts from which it learns.
  *
  * Time is measured in stored bytes. When the cache has stored as much as it holds, one turnover
  * has passed, whether that took a second or a day.
@@ -24,7 +24,8 @@ void lrfu_advance(struct engine *e, uint64_t bytes, uint64_t capacity);
 void lrfu_set_clock(struct engine *e, struct shm_clock *c);
 /* Updates this process's model, if that is due. Call it before a series of lrfu_sample. */
 void lrfu_learn(struct engine *e);
-/* Counts a randomly chosen key of this cohort and size. Returns its rank: larger goes sooner. */
+/* Counts a randomly chosen key of this cohort and size. Returns its rank: larger is evicted
+ * sooner. */
 uint64_t lrfu_sample(struct engine *e, unsigned cohort, uint64_t bytes);
 
 #endif

@@ -15,8 +15,9 @@
 #define BUFFER_MAX (4u << 20)
 #define BUFFER_PART 32u /* of the reserve */
 
-/* What a parameter takes at least for each step up, as measured in a server without clients. The
- * replication backlog needs no row: it lies in the region, and a full region keeps less of it. */
+/* The least memory that each step up of a parameter takes, as measured in a server without clients.
+ * The replication backlog needs no row: it lies in the region, and a full region keeps less of
+ * it. */
 static const struct {
     enum param_id id;
     uint64_t bytes;
@@ -92,7 +93,8 @@ reserve_claim(struct engine *e, uint64_t bytes, int64_t left)
     usage_publish_memory(e);
     bytes = MIN(bytes, (uint64_t)RESERVE_UNLIMITED);
     usage_memory(e, &m);
-    if (reserve_spare_at(e->control, &m) < (int64_t)bytes + left) /* no other may see it */
+    /* checked first, so that no other process counts a hopeless claim */
+    if (reserve_spare_at(e->control, &m) < (int64_t)bytes + left)
         return false;
     atomic_fetch_add(own, bytes);
     usage_memory(e, &m);

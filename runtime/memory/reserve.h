@@ -1,8 +1,9 @@
 /* reserve.h - keeps all memory of the server within the limit of its machine or control group.
  *
- * The master leaves a reserve beside the region (master/start/budget.h). No feature has a fixed part
- * of it. Instead the server measures what it really takes, and all that can vary lives on the rest,
- * the spare bytes. So a feature that is off costs nothing, and a full server can switch it on.
+ * The master leaves a reserve beside the region (master/start/budget.h). No feature has a fixed
+ * part of it. Instead the server measures what it really takes, and all features of variable size
+ * share the rest, the spare bytes. So a feature that is off costs nothing, and a full server can
+ * switch it on.
  *
  *     log rings             give back pages as they go, if whole rings would not fit
  *     the log's buffer      takes an eighth of the spare bytes
@@ -41,7 +42,7 @@ uint64_t reserve_margin(const struct control_sh *c);
 int64_t reserve_cushion(const struct control_sh *c);
 /* Is so little spare that the persister should give back what it has freed? */
 bool reserve_is_tight(const struct control_sh *c);
-/* So little that workers should free what they keep for the next large value? */
+/* Is so little spare that workers should free what they keep for the next large value? */
 bool reserve_is_short(const struct control_sh *c);
 /* The spare bytes at this usage. */
 int64_t reserve_spare_at(const struct control_sh *c, const struct usage_memory *m);
@@ -52,11 +53,11 @@ uint64_t reserve_buffer_bytes(const struct control_sh *c);
 /* The most bytes for something that has `own` now and may take 1/part of the rest; at least as many
  * as reserve_buffer_bytes. */
 uint64_t reserve_share(const struct control_sh *c, uint64_t own, unsigned part);
-/* This process is about to fill so many bytes of memory. True: they are spare, with `left` more,
- * and count as its own until it publishes its memory again. Makes system calls. */
+/* Claims `bytes` of memory that this process is about to fill. True: they are spare, with `left`
+ * more, and count as its own until it publishes its memory again. Makes system calls. */
 bool reserve_claim(struct engine *e, uint64_t bytes, int64_t left);
-/* Are the bytes spare that a change of the parameters needs at least? If not, *id is a parameter that
- * needs memory, and `why` tells the sizes. */
+/* Is enough memory spare for a change of the parameters to `wish`? If not, *id is a parameter that
+ * needs memory, and `why` gives the sizes. */
 bool reserve_admits(
     struct engine *e, const struct config_sh *wish, int *id, char why[PARAM_ERROR_MAX]);
 

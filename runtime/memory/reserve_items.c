@@ -33,7 +33,7 @@ sum_heaps(const struct engine *e)
 
 /* Counters are read at different moments. No item may take more than is left of its whole. */
 static int64_t
-take(uint64_t *whole, uint64_t bytes)
+take_item_bytes(uint64_t *whole, uint64_t bytes)
 {
     bytes = MIN(bytes, *whole);
     *whole -= bytes;
@@ -47,15 +47,18 @@ reserve_items(
     const struct control_sh *c = e->control;
     const struct heaps h = sum_heaps(e);
     uint64_t extents = m->extents, fixed = m->fixed, outside = m->resident - m->committed;
-    const int64_t old = take(&extents, m->kept), backlog = take(&extents, m->stream);
-    const int64_t data = take(&extents, m->allocated - MIN(m->allocated, m->kept + m->stream));
-    const int64_t idle = take(&extents, m->lent - m->allocated);
-    const int64_t rings = take(&fixed, atomic_load(&c->budget.rings));
-    const int64_t workers = take(
+    const int64_t old = take_item_bytes(&extents, m->kept),
+                  backlog = take_item_bytes(&extents, m->stream);
+    const int64_t data = take_item_bytes(
+        &extents, m->allocated - MIN(m->allocated, m->kept + m->stream));
+    const int64_t idle = take_item_bytes(&extents, m->lent - m->allocated);
+    const int64_t rings = take_item_bytes(&fixed, atomic_load(&c->budget.rings));
+    const int64_t workers = take_item_bytes(
         &outside, h.of_kind[SHM_PROC_WORKER] + atomic_load(&c->budget.connections));
-    const int64_t persister = take(&outside, h.of_kind[SHM_PROC_PERSISTER]);
-    const int64_t cooler = take(&outside, h.of_kind[SHM_PROC_COOLER]);
-    const int64_t lua = take(&outside, h.lua), tables = take(&outside, h.page_tables);
+    const int64_t persister = take_item_bytes(&outside, h.of_kind[SHM_PROC_PERSISTER]);
+    const int64_t cooler = take_item_bytes(&outside, h.of_kind[SHM_PROC_COOLER]);
+    const int64_t lua = take_item_bytes(&outside, h.lua),
+                  tables = take_item_bytes(&outside, h.page_tables);
     const struct reserve_item all[] = {
         {"data", "keys, values and indexes", data},
         {"old_versions", "old versions for a snapshot", old},

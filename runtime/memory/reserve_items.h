@@ -10,7 +10,7 @@
 #define RESERVE_ITEMS 15u
 
 struct reserve_item {
-    const char *name;  /* in INFO, behind "budget_" */
+    const char *name;  /* in INFO, after "budget_" */
     const char *title; /* on the status page */
     int64_t bytes;     /* only the last item, the spare bytes, may be negative */
 };

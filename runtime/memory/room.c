@@ -16,19 +16,20 @@
 #include "shm/alloc/shm_span.h"
 
 #define REQUEST_NS 250000000LL     /* a request expires */
-#define REPORT_NS 1000000000LL     /* a report does, */
-#define REPORT_PART 16u            /* also when this part of the headroom was deleted */
+#define REPORT_NS 1000000000LL     /* a report expires */
+#define REPORT_PART 16u            /* it also expires when this part of the headroom was deleted */
 #define STREAM_MIN (1u << 20)      /* bytes of backlog that a full region keeps, at least */
-#define STREAM_PART 4u             /* of the region: keys are evicted for no longer a stream */
+#define STREAM_PART 4u             /* of the region: no keys are evicted for a longer stream */
 #define STREAM_WAIT_NS 200000000LL /* well below a group's lease, which the stream carries */
 #define STREAM_STEP_NS 500000
 #define CHARGE_PART 8u
-#define SLOW_NS 200000000                            /* an order to slow down expires */
-#define PERIOD_NS (WAIT_DEFRAG_LIMIT_MS * 1000000LL) /* in this time a slowed client may store */
+#define SLOW_NS 200000000 /* an order to slow down expires */
+/* a slowed client may store PERIOD_BYTES in this time */
+#define PERIOD_NS (WAIT_DEFRAG_LIMIT_MS * 1000000LL)
 #define PERIOD_BYTES (128u << 10)
 
-#define EXTRA_PART 16u       /* of maxmemory: old versions may take this on top of it, */
-#define EXTRA_MIN (8u << 20) /* or so many bytes */
+#define EXTRA_PART 16u       /* of maxmemory: old versions may take this on top of it */
+#define EXTRA_MIN (8u << 20) /* but at least this many bytes */
 #define FULL_PART 16u        /* of maxmemory: a cache that has less left counts as full */
 #define ASKED_NS 50000000    /* a write that still waits has asked again by then */
 
@@ -296,7 +297,7 @@ room_for_stream(struct engine *e, uint64_t bytes)
     const uint64_t spans = shm_span_reserve(r) + bytes / SHM_SPAN_BYTES + 1;
     if (bytes < SHM_SPAN_BYTES || shm_span_has_more_than(r, spans))
         return;
-    /* A snapshot is this process's work too, and must go on to free its memory. */
+    /* This process also runs the snapshot, which must continue to free its memory. */
     const int64_t until_ns = shm_cut_has_leavings(r) ? 0 : clock_ns() + STREAM_WAIT_NS;
     while (!shm_span_has_more_than(r, spans) && room_ask(e, bytes) && clock_ns() < until_ns) {
         shm_region_progress(r);

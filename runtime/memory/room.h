@@ -1,8 +1,8 @@
-/* room.h - how any process asks for memory in a full region.
+/* room.h - lets any process ask for memory in a full region.
  *
- * A process that lacks spans calls room_ask, and tries again for as long as that gives hope. The
+ * A process that lacks spans calls room_ask, and tries again for as long as that returns true. The
  * housekeeper frees, compacts and evicts meanwhile (room_make.h), and reports when nothing more can
- * be gained. README.md lists who asks, and what each does without hope.
+ * be gained. README.md lists who asks, and what each does if no memory comes.
  *
  * Process: all with an engine. Locks: none. Crash: requests and reports expire, and their writers
  * repeat them; so one that is lost in a race or a death does no harm.
@@ -15,10 +15,10 @@
 #include "runtime/server/engine.h"
 #include "runtime/server/wait_event.h"
 
-/* A write waits this long for a slow replica, which then loses its memory. */
+/* A write waits this long for a slow replica, whose backlog is then cut. */
 #define ROOM_PATIENCE_NS 5000000000LL
 
-/* The words of borrow.h. */
+/* The shared state of borrow.h. */
 struct room_borrow_sh {
     _Atomic uint64_t ceiling_extents; /* the master writes it */
     _Atomic uint64_t asked, answered; /* numbers of loaders' requests; the housekeeper answers */
@@ -35,13 +35,14 @@ struct room_sh {
     _Atomic int64_t exhausted_ns;      /* when the housekeeper found nothing to gain; 0: it gains */
     _Atomic uint64_t exhausted_bytes;  /* that were in use then */
     _Atomic int64_t stream_cut_ns;     /* when a write stopped waiting for replicas; 0: answered */
-    _Atomic uint64_t charged_bytes;    /* by the housekeeper, see footprint.h */
+    _Atomic uint64_t charged_bytes;    /* the housekeeper writes it; see footprint.h */
     _Atomic int64_t slow_until_ns;     /* likewise; 0: writes run freely */
-    _Atomic int64_t throttle_until_ns; /* likewise, for a snapshot that is behind; */
+    _Atomic int64_t throttle_until_ns; /* likewise, for a snapshot that is behind */
     _Atomic int64_t tokens[THROTTLE_BUCKETS]; /* bytes that writes may store meanwhile */
-    _Atomic uint64_t throttled_writes;        /* total of those that had to wait for that */
-    /* For maxmemory, then for each database-limit: it is exceeded, and no key may go. Any process
-     * that measures writes it. A worker's credit (evict_account.h) does not count meanwhile. */
+    _Atomic uint64_t throttled_writes;        /* total of writes that waited for tokens */
+    /* For maxmemory, then for each database-limit: it is exceeded, and no key can be evicted. Any
+     * process that measures writes it. A worker's credit (evict_account.h) does not count
+     * meanwhile. */
     _Atomic bool refuses[1 + DATABASE_LIMITS_MAX];
     /* room_note_snapshot_progress writes it often, and every write reads the words above. */
     _Alignas(64) _Atomic int64_t snapshot_hangs_ns;
@@ -54,7 +55,7 @@ struct room_sh {
 bool room_ask(struct engine *e, uint64_t bytes);
 /* The same, but the housekeeper only frees and compacts for this request. */
 bool room_ask_sparing_keys(struct engine *e, uint64_t bytes);
-/* The caller needs no more. Others that still wait repeat their requests. */
+/* Withdraws the caller's request. Other processes that still wait repeat theirs. */
 void room_withdraw(struct engine *e);
 /* Wakes the housekeeper. */
 void room_wake(const struct engine *e);
@@ -64,7 +65,8 @@ bool room_is_tended(const struct engine *e);
 uint64_t room_wanted(const struct control_sh *c);
 /* The same, but 0 also if no key should be evicted for them. */
 uint64_t room_wanted_by_eviction(const struct control_sh *c);
-/* The housekeeper's report, and whether it still holds. */
+/* The housekeeper reports whether it can free nothing more; the second call checks whether that
+ * still holds. */
 void room_set_exhausted(struct engine *e, bool exhausted);
 bool room_is_exhausted(const struct engine *e);
 /* The bytes of all blocks in use, summed without locks. */
@@ -75,15 +77,15 @@ uint64_t room_used_bytes(const struct shm_region *r);
 /* Below this many bytes, the spans that shards keep open outweigh what could be gained. */
 #define ROOM_SMALL_MAXMEMORY (32u << 20)
 
-/* The housekeeper's results, at each of its turns. */
+/* The housekeeper publishes its results with this at each turn. */
 void room_set_pressure(struct engine *e, uint64_t charged_bytes, bool slows);
 /* The bytes that a cache adds to the memory in use; at most an eighth of maxmemory. */
 uint64_t room_charged_bytes(const struct engine *e);
-/* Should this client's write of `bytes` come again later? Returns WAIT_DEFRAG or WAIT_SNAPSHOT if
+/* Should this client's write of `bytes` run again later? Returns WAIT_DEFRAG or WAIT_SNAPSHOT if
  * so, else WAIT_NONE. */
 enum wait_event room_holds_write(
     const struct engine *e, struct session_room *client, uint64_t bytes);
-/* Such a write runs now. */
+/* Takes the tokens for such a write when it runs. */
 void room_charge_write(const struct engine *e, uint64_t bytes);
 
 /* ---- snapshots near a limit (README.md) ---- */
@@ -97,22 +99,26 @@ enum room_snapshot {
 };
 /* How the running snapshot has to bound its old versions. Reads every shard's counts. */
 enum room_snapshot room_snapshot_pressure(struct engine *e);
-/* The persister: the snapshot works. It hangs if `patience_ns` pass without another such call. */
+/* The persister reports that the snapshot makes progress. It counts as hung if `patience_ns` pass
+ * without another such call. */
 void room_note_snapshot_progress(const struct engine *e, int64_t patience_ns, bool is_full_sync);
-/* A command needs the memory of the running snapshot: gives that up if it hangs. True: it works. */
+/* A command needs the memory of the running snapshot. This aborts the snapshot if it hangs. True:
+ * it makes progress. */
 bool room_ask_snapshot(const struct engine *e);
 /* Do writes wait for the running snapshot just now, or does it slow them down? */
 bool room_snapshot_delays_writes(const struct engine *e);
 /* How many writes have waited for a snapshot since the start. */
 uint64_t room_throttled_writes(const struct control_sh *c);
-/* The housekeeper, at each of its turns: refills the writers' tokens. */
+/* The housekeeper refills the writers' tokens with this at each turn. */
 void room_throttle_turn(struct engine *e, struct throttle *t, bool is_behind, uint64_t old_bytes);
 
 /* ---- the replication stream ---- */
 
-/* Its writer, before it appends `bytes`: if they do not fit, asks and waits briefly. */
+/* The stream's writer calls this before it appends `bytes`. If they do not fit, it asks and waits
+ * briefly. */
 void room_for_stream(struct engine *e, uint64_t bytes);
-/* Its writer: how many bytes to keep, with this backlog, if replicas need the last `needed`. */
+/* Returns how many bytes the stream's writer keeps, with this backlog, if replicas need the last
+ * `needed`. */
 uint64_t room_stream_keeps(const struct shm_region *r, uint64_t backlog, uint64_t needed);
 /* Does a replica lag so far that no more keys should be evicted for it? */
 bool room_stream_is_too_long(const struct engine *e);

@@ -85,9 +85,9 @@ free_unlinked(struct engine *e, uint64_t bytes, int64_t until_ns)
     return ROOM_LATER;
 }
 
-/* True: another run is worth while. */
+/* Frees or borrows memory without the housekeeper. True: another run may succeed. */
 static bool
-help_itself(struct cmd *c, uint64_t bytes, int64_t until_ns)
+make_room_in_worker(struct cmd *c, uint64_t bytes, int64_t until_ns)
 {
     struct engine *e = c->engine;
     if (shm_alloc_give_all_spare(c->tx, SPARE_PATIENCE_US)) {
@@ -106,8 +106,8 @@ help_itself(struct cmd *c, uint64_t bytes, int64_t until_ns)
     return true;
 }
 
-/* Would the command fit if all keys that may go were evicted? Its log record and the
- * replication stream need spans too, but may take the headroom. */
+/* Would the command fit if all evictable keys were evicted? Its log record and the replication
+ * stream need spans too, but may take the headroom. */
 static enum evict_survey_result
 survey_for_command(struct cmd *c, uint64_t bytes)
 {
@@ -141,10 +141,10 @@ ask_housekeeper(struct cmd *c, uint64_t bytes)
     return room_ask(c->engine, wanted);
 }
 
-/* True: the command waits for a snapshot's memory. It never ends a snapshot that works, because the
- * next one would meet the same load. A replica's stream waits as long as the snapshot works: if it
- * were refused, the replica would ask for a full sync. So does a restore, which has deleted the
- * former data. */
+/* True: the command waits for a snapshot's memory. It never aborts a snapshot that makes progress,
+ * because the next one would meet the same load. A replica's stream waits as long as the snapshot
+ * makes progress: if it were refused, the replica would ask for a full sync. So does a restore,
+ * which has deleted the former data. */
 static bool
 ask_snapshot(struct cmd *c, bool has_hope, int64_t now_ns)
 {
@@ -286,7 +286,7 @@ room_command_ask(struct cmd *c)
         answer = free_unlinked(c->engine, bytes, now_ns + ROUND_NS);
     else if (awaits_cooler(c, bytes, now_ns) || awaits_log(c, bytes, now_ns))
         answer = ROOM_LATER;
-    else if (is_quick && help_itself(c, bytes, now_ns + ROUND_NS))
+    else if (is_quick && make_room_in_worker(c, bytes, now_ns + ROUND_NS))
         answer = ROOM_NOW;
     else if (is_quick && expire_for_room(c->engine, EXPIRE_ANY_DB, bytes + EVICT_MIN) >= bytes)
         answer = ROOM_NOW;
@@ -294,7 +294,7 @@ room_command_ask(struct cmd *c)
         answer = ROOM_LATER;
     else
         vain_ns = now_ns + VAIN_NS;
-    c->tx->urgent = urgent; /* the transactions in between had other rights */
+    c->tx->urgent = urgent; /* the transactions in between have changed it */
     if (answer == ROOM_NOW && !is_quick)
         answer = ROOM_LATER;
     if (answer == ROOM_LATER && c->engine->exec.wait == WAIT_NONE)
@@ -315,7 +315,7 @@ room_command_end(struct engine *e, struct session *s)
 
 /* Clears tx->urgent unless that part of the headroom is free. */
 static void
-leave_part(struct cmd *c, unsigned part)
+keep_headroom_part(struct cmd *c, unsigned part)
 {
     struct shm_tx *tx = c->tx;
     const struct shm_region *r = tx->region;
@@ -331,12 +331,12 @@ leave_part(struct cmd *c, unsigned part)
 void
 room_command_limit_growth(struct cmd *c)
 {
-    leave_part(c, LOAD_PART);
+    keep_headroom_part(c, LOAD_PART);
 }
 
 void
 room_command_end_growth(struct cmd *c, bool was_urgent)
 {
     c->tx->urgent = was_urgent;
-    leave_part(c, 2 * LOAD_PART);
+    keep_headroom_part(c, 2 * LOAD_PART);
 }

@@ -1,6 +1,7 @@
-/* room_command.h - what becomes of a command that found the region full.
+/* room_command.h - decides whether a command that found the region full runs again, waits, or is
+ * refused.
  *
- * The command, a client's or the primary's, has been undone. In this order:
+ * The command, a client's or the primary's, has been undone. It then tries these steps in order:
  *
  * 1. It frees what was deleted, and takes back the empty spans that shards keep.
  * 2. If the policy allows eviction, it runs again at once, and may borrow from the headroom
@@ -35,7 +36,7 @@ enum room_answer {
 enum room_answer room_command_ask(struct cmd *c);
 /* The rank that the run after ROOM_NOW may have; SHM_RANK_CLIENT: it may not borrow. */
 enum shm_rank room_command_rank(struct engine *e);
-/* A command that has asked (s->short_ns != 0) has its reply. */
+/* Call it when a command that has asked (s->short_ns != 0) has its reply. */
 void room_command_end(struct engine *e, struct session *s);
 /* A command without CMD_DENYOOM calls this before it enlarges the data. Once the data fill seven
  * eighths of the headroom, it clears tx->urgent, so the command gets no further span. A load lays

@@ -28,9 +28,9 @@
 #define BATCH_PART_MIN 64u
 #define BATCH_PART_MAX 8u
 #define RECLAIM_BLOCKS 512u
-#define LOOKS_PER_HEADROOM 256u /* of a loader, while it stores that many bytes */
-#define GAP_PART 4u             /* of the region's reserve is stored between two compactions, */
-#define GAP_TIMES 2u            /* or so many reserves while the load borrows */
+#define LOOKS_PER_HEADROOM 256u /* checks by a loader, while it stores the headroom's size */
+#define GAP_PART 4u             /* of the region's reserve is stored between two compactions */
+#define GAP_TIMES 2u            /* or this many reserves, while the load borrows */
 #define QUARANTINE_WAITS 1000u  /* of a loader, a millisecond each */
 
 /* With no more free spans than this, compaction begins. */

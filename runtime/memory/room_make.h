@@ -1,9 +1,10 @@
-/* room_make.h - refills the headroom, and serves the requests of room.h.
+/* room_make.h - makes room in a full region by compacting and evicting: refills the headroom, and
+ * serves the requests of room.h.
  *
  * Eviction frees blocks, but a full region lacks spans. So the housekeeper takes one shard after
  * the other: it compacts the shard if that gains enough (gather.h); otherwise, where the policy
  * allows it, it first evicts a small batch. The policy chooses these keys among all shards, so
- * every shard gets sparser until a walk pays. It stops as soon as enough spans are free.
+ * every shard gets sparser until a walk is worth it. It stops as soon as enough spans are free.
  *
  * The housekeeper cannot enter a region that is loading, and a loader cannot undo a command. So a
  * loader frees and compacts its shards itself, before it runs out. It never evicts.
@@ -27,7 +28,7 @@ struct room_maker {
     unsigned fruitless; /* shards in a row that gained nothing */
     bool pressed;       /* they were visited while a process waited, or memory was very short */
     bool blocked;       /* some of them may gain later */
-    int64_t rests_ns;   /* until then, unless a process waits */
+    int64_t rests_ns;   /* it rests until then, unless a process waits */
     int64_t forgets_ns; /* when `pinned` is cleared */
     uint64_t pinned[SHM_SHARDS_MAX]; /* sparse spans that the last walk could not empty */
 };
@@ -38,7 +39,7 @@ enum room_work {
     ROOM_WORK_NOW,
 };
 
-/* About a millisecond of the housekeeper's work. */
+/* Does about a millisecond of the housekeeper's work. */
 enum room_work room_make_turn(struct room_maker *m, struct engine *e);
 
 /* A loader's state. It owns the shards first, first + step, ...; the rest starts as zeros. */
@@ -53,7 +54,8 @@ struct room_loader {
 /* A loader frees what is unlinked in one of its shards, and compacts it. False: as below. */
 bool room_make_tidy(struct engine *e, uint16_t shard);
 /* Between two transactions of a loader, whose next one stores about `bytes`. Frees all that is
- * unlinked; otherwise cheap while there is room. False: private memory ran out, and the load must end. */
+ * unlinked; otherwise cheap while there is room. False: private memory ran out, and the load must
+ * stop. */
 bool room_make_for_loader(struct room_loader *l, struct engine *e, uint64_t bytes);
 
 #endif

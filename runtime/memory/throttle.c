@@ -11,7 +11,7 @@
 #define DEBT_MAX (16 << 20)   /* more would slow writers long after the cause is gone */
 #define HARMLESS_NS 200000000 /* a write may wait for eviction after it has got its tokens */
 #define CLIENT_BYTES_PER_MS 128u
-#define DEBT_STEP (1 << 20) /* each makes waiting writes more patient */
+#define DEBT_STEP (1 << 20) /* each such debt makes writes wait longer */
 #define SMALL_BYTES 8192u   /* of a small write, at most */
 
 static int64_t

@@ -1,4 +1,4 @@
-/* throttle.h - token buckets for all writers, while a snapshot has too many old versions.
+/* throttle.h - slows writers with token buckets while a snapshot keeps too many old versions.
  *
  * A token is a byte. A write runs while its bucket has any, and takes its size, so the bucket may go
  * into debt. The housekeeper refills with three quarters of what the snapshot frees, so the old
@@ -31,9 +31,9 @@ struct throttle {
  * t->is_on. */
 void throttle_turn(struct throttle *t, bool is_behind, uint64_t old_bytes,
     int64_t tokens[THROTTLE_BUCKETS], int64_t now_ns);
-/* The bucket from which a write of so many bytes takes. */
+/* Returns the bucket from which a write of `bytes` takes its tokens. */
 enum throttle_bucket throttle_bucket_of(uint64_t bytes);
-/* How long a write of so many bytes waits while its bucket holds `tokens`; 0: it runs at once. */
+/* Returns how long a write of `bytes` waits while its bucket holds `tokens`; 0: it runs at once. */
 int64_t throttle_wait_ms(int64_t tokens, uint64_t bytes);
 
 #endif
