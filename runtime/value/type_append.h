@@ -1,4 +1,5 @@
-/* type_append.h - types add the records of RESTORE ... APPEND (lib/format/restore_pieces.h).
+/* type_append.h - the interface through which a type adds the records of RESTORE ... APPEND to a
+ * value (lib/format/restore_pieces.h).
  *
  * Process: workers, loaders, replicator. Locks: the shard's, in a transaction. Crash: class T.
  */
@@ -9,7 +10,7 @@
 
 #define TYPE_APPEND_STRINGS 3u
 
-/* A cursor over a piece. The bytes come from outside. */
+/* A cursor over a piece, whose bytes are not trusted. */
 struct type_append {
     struct rdb_read r;
     struct rdb_string string[TYPE_APPEND_STRINGS];
@@ -33,8 +34,8 @@ type_append_numbers(struct type_append *in, uint64_t *numbers, size_t n)
     return true;
 }
 
-/* Adds at least one record to a value of its type. False: tx->want, or if that is nothing, the
- * record is wrong; the caller takes the changes back. */
+/* Adds at least one record to a value of its type. False: tx->want, or if that is not set, the
+ * record is invalid. The caller undoes the changes. */
 typedef bool type_append_fn(struct type_at *v, struct type_append *in);
 type_append_fn type_stream_append_record, type_json_append_record, type_vectors_append_record,
     type_series_append_record, type_count_min_append_record, type_top_k_append_record;

@@ -1,4 +1,4 @@
-/* type_build.c - what the builders of all types share (see type_build.h). */
+/* type_build.c - the code that the builders of all types share (see type_build.h). */
 #include "runtime/value/type_build.h"
 
 #define REST_EVERY 4096u /* items */
@@ -49,7 +49,7 @@ struct item_sort {
 };
 
 static inline bool
-is_behind(
+sorts_after(
     const struct item_sort *s, const struct type_build_item *a, const struct type_build_item *b)
 {
     if (__builtin_expect(a->key == b->key, 0))
@@ -63,9 +63,9 @@ merge_items(const struct item_sort *s, const struct type_build_item *from, size_
     struct type_build_item *to)
 {
     size_t left = 0, right = middle, done = 0;
-    const bool overlap = middle < n && is_behind(s, &from[middle - 1], &from[middle]);
+    const bool overlap = middle < n && sorts_after(s, &from[middle - 1], &from[middle]);
     while (overlap && left < middle && right < n) {
-        const size_t takes_right = is_behind(s, &from[left], &from[right]);
+        const size_t takes_right = sorts_after(s, &from[left], &from[right]);
         to[done++] = from[takes_right ? right : left];
         right += takes_right;
         left += 1 - takes_right;
@@ -83,7 +83,7 @@ static bool
 is_one_run(const struct item_sort *s, const struct type_build_item *items, size_t n, bool falling)
 {
     for (size_t i = 1; i < n; i++) {
-        if (is_behind(s, &items[i - 1], &items[i]) != falling)
+        if (sorts_after(s, &items[i - 1], &items[i]) != falling)
             return false;
         if (i % REST_EVERY == 0)
             shm_region_rest(s->region);

@@ -1,4 +1,4 @@
-/* type_build.h - building a whole value for a key that has none: RESTORE, loads, COPY, the STORE
+/* type_build.h - builds a whole new value in one pass, for RESTORE, loads, COPY, the STORE
  * commands, and a large new key.
  *
  *     struct type_take t = {.at = the key's new value, .count = elements to come};
@@ -21,7 +21,7 @@
 
 #include "runtime/value/type_row.h"
 
-#define TYPE_BUILD_MIN 128u       /* up to so many members, a command gains nothing by a builder */
+#define TYPE_BUILD_MIN 128u /* up to this many members, a command gains nothing by a builder */
 #define TYPE_BUILD_MAX (1u << 17) /* members that are sorted at most */
 
 /* Completes the value if `ok`, and frees t's private memory in any case. False: `ok` was false, or
@@ -53,10 +53,10 @@ type_build_item_count(const struct type_take *t)
     return t->table[0].len / sizeof(struct type_build_item);
 }
 
-/* Does member a belong behind member b, which has the same key? */
+/* Does member a sort after member b, which has the same key? */
 typedef bool type_build_tie_fn(const struct shm_region *r, uint64_t a, uint64_t b);
 /* Sorts the items by their keys; the array may move. Without `tie`, items with the same key keep
- * their order. It uses t->table[1], and others may get the locks meanwhile (shm_region_rest). */
+ * their order. It uses t->table[1], and may release the locks meanwhile (shm_region_rest). */
 bool type_build_sort(struct type_take *t, type_build_tie_fn *tie);
 
 #endif

@@ -8,7 +8,7 @@
 #include "shm/alloc/shm_alloc.h"
 #include "shm/shm_crash.h"
 
-/* One read in so many is drawn: a busy value becomes plain at once, and a scan changes little. */
+/* One read in 16 is sampled: a busy value becomes plain at once, and a scan changes little. */
 #define DRAWN_ONE_IN 16u
 
 struct type_cold type_cold;

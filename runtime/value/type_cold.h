@@ -1,11 +1,12 @@
-/* type_cold.h - compressed strings: the values of keys, and of the fields of hashes.
+/* type_cold.h - reads and writes compressed strings: the values of keys, and of the fields of
+ * hashes.
  *
  * Such a value is a record (lib/format/cold_codec.h), which lies in its entry or in a blob as any
- * string does. So code that frees, moves or checks blocks need not know of it. A view tells the
- * plain length, and type_string_piece unpacks into one of two private buffers.
+ * string does. So code that frees, moves or checks blocks need not know of it. A view has the plain
+ * length, and type_string_piece unpacks into one of two private buffers.
  *
  * That call cannot fail. If a record is damaged it returns zeros and sets TYPE_COLD_FAILED. Each
- * reader looks at this bit before it answers, commits or saves, and takes the failure.
+ * reader checks this bit before it answers, commits or saves, and takes the failure.
  *
  * runtime/memory/cold.h decides which values are compressed.
  *
@@ -22,7 +23,7 @@
 
 enum type_cold_news {
     TYPE_COLD_FAILED = 1, /* a read has got zeros instead of its value */
-    TYPE_COLD_DRAWN = 2,  /* a read was drawn, so its value is to become plain */
+    TYPE_COLD_DRAWN = 2,  /* a read was sampled, so its value is to become plain */
 };
 
 /* This process's state. */
@@ -51,7 +52,8 @@ type_cold_is(const struct shm_entry_sh *e)
 
 /* ---- reading ---- */
 
-/* Of a compressed value. A length that no record has is replaced by one that fails to unpack. */
+/* Returns the head of a compressed value. It replaces an impossible length by one that fails to
+ * unpack. */
 struct cold_head type_cold_head(const struct shm_region *r, const struct shm_entry_sh *e);
 /* Of a private copy of a compressed entry: does unpacking need the shard's lock? */
 bool type_cold_needs_lock(const struct shm_region *r, const struct shm_entry_sh *copy);
@@ -76,7 +78,7 @@ enum cold_unpacked type_cold_take_failure(void);
 bool type_cold_takes(unsigned encoding, size_t n);
 /* cold_codec_pack with the private copy of this dictionary. */
 size_t type_cold_pack(unsigned dictionary, const char *bytes, size_t n, const char **record);
-/* The codec behind these calls. */
+/* The codec that these calls use. */
 struct cold_codec *type_cold_codec(void);
 /* Between two commands: frees what this process keeps for packing and unpacking, up to 7 MB. */
 void type_cold_free_buffers(void);
@@ -91,10 +93,10 @@ type_cold_plan(struct string_plan *p, const struct shm_tx *tx, size_t klen)
         type_cold_plan_slowly(p, tx, klen);
 }
 
-/* Does a snapshot give the string out in pieces? Then its form has to stay. */
+/* Is a snapshot writing the string in pieces? Then its form must not change. */
 bool type_cold_is_pinned(const struct shm_region *r, const struct shm_entry_sh *e);
 /* Gives a string or field another form of the same value. Birth, expiry and access clock stay, so a
- * snapshot needs no old version, and nobody is told. */
+ * snapshot needs no old version, and nobody is notified. */
 bool type_cold_swap(
     struct shm_tx *tx, unsigned shard, struct shm_place *place, const struct string_plan *p);
 

@@ -1,7 +1,8 @@
 /* type_copy.c - see type_copy.h.
  *
- * The order of a sorted set refers to its members by their place. Where each went stands in private memory meanwhile, an array for
- * each span of the original's that has any. A hash table finds these arrays, so a small value costs little in a large region.
+ * The order of a sorted set refers to its members by their offsets. During the copy, private memory
+ * maps old offsets to new ones, with an array for each span of the original that has members. A
+ * hash table finds these arrays, so a small value costs little in a large region.
  */
 #include "runtime/value/type_copy.h"
 
@@ -15,7 +16,7 @@
 
 /* ---- entries --------------------------------------------------------------------------------- */
 
-/* A blob of its own with the same bytes; holes stay holes. */
+/* Copies a blob; holes stay holes. */
 static bool
 blob_copy(struct shm_tx *tx, unsigned shard, char *descriptor)
 {
@@ -56,36 +57,36 @@ type_copy_own_value(
     return body != TYPE_BODY_BLOB || blob_copy(tx, shard, shm_entry_value(copy));
 }
 
-/* ---- members, and where they went ------------------------------------------------------------ */
+/* ---- members, and their new offsets ---------------------------------------------------------- */
 
-struct moved {
-    struct moved *next;
+struct span_offsets {
+    struct span_offsets *next;
     uint64_t span;
     uint64_t to[]; /* by block of the span */
 };
 
-struct copy {
+struct value_copy {
     struct type_at *to;
-    struct moved **of_span; /* by open addressing; NULL: nobody asks where members went */
-    size_t places;          /* a power of two, more than the spans that have members */
-    struct moved *all;
+    struct span_offsets **of_span; /* by open addressing; NULL: the copy needs no map */
+    size_t places;                 /* a power of two, more than the spans that have members */
+    struct span_offsets *all;
 };
 
 static bool
-begin_notes(struct copy *c, uint64_t members)
+open_offset_map(struct value_copy *c, uint64_t members)
 {
     const uint64_t spans = c->to->region->header->spans;
     for (c->places = 1; c->places < 2 * (members < spans ? members : spans);)
         c->places *= 2;
-    c->of_span = calloc(c->places, sizeof(struct moved *));
+    c->of_span = calloc(c->places, sizeof(struct span_offsets *));
     if (!c->of_span)
         c->to->tx->want = SHM_WANT_HEAP;
     return c->of_span != NULL;
 }
 
-/* Where it is noted. NULL: no private memory, as tx->want says. */
+/* Returns the map's word for the member at `from`. NULL: no private memory (tx->want). */
 static uint64_t *
-note_of(struct copy *c, shm_off from)
+new_offset_of(struct value_copy *c, shm_off from)
 {
     const struct shm_region *r = c->to->region;
     const uint64_t span = shm_span_of(r, from);
@@ -94,7 +95,7 @@ note_of(struct copy *c, shm_off from)
     while (c->of_span[at] && c->of_span[at]->span != span)
         at = (at + 1) & (c->places - 1);
     if (!c->of_span[at]) {
-        struct moved *m = calloc(1, sizeof *m + SHM_SPAN_BYTES / size * sizeof m->to[0]);
+        struct span_offsets *m = calloc(1, sizeof *m + SHM_SPAN_BYTES / size * sizeof m->to[0]);
         if (!m) {
             c->to->tx->want = SHM_WANT_HEAP;
             return NULL;
@@ -107,9 +108,9 @@ note_of(struct copy *c, shm_off from)
 }
 
 static void
-forget(struct copy *c)
+free_offset_map(struct value_copy *c)
 {
-    for (struct moved *m = c->all, *next; m; m = next) {
+    for (struct span_offsets *m = c->all, *next; m; m = next) {
         next = m->next;
         free(m);
     }
@@ -120,7 +121,7 @@ forget(struct copy *c)
 static shm_off
 copy_member(void *arg, const struct shm_entry_sh *e)
 {
-    struct copy *c = arg;
+    struct value_copy *c = arg;
     struct shm_tx *tx = c->to->tx;
     struct shm_entry_sh *copy = type_copy_shell(tx, c->to->shard, e);
     if (!copy || !type_copy_own_value(tx, c->to->shard, e, copy))
@@ -130,21 +131,21 @@ copy_member(void *arg, const struct shm_entry_sh *e)
     shm_off off = shm_off_of(tx->region, copy);
     if (!c->of_span)
         return off;
-    uint64_t *note = note_of(c, shm_off_of(tx->region, e));
+    uint64_t *note = new_offset_of(c, shm_off_of(tx->region, e));
     return note ? *note = off : 0;
 }
 
 /* ---- the order ------------------------------------------------------------------------------- */
 
-/* A shm_records_copy_fn: the last word of a record is its member's place. */
+/* A shm_records_copy_fn: the last word of a record is its member's offset. */
 static uint64_t
 follow_member(void *arg, uint64_t from)
 {
-    return *note_of(arg, from); /* it is there: every member was copied */
+    return *new_offset_of(arg, from); /* it is there: every member was copied */
 }
 
 static bool
-copy_order(struct copy *c, const struct type_root_sh *from, struct type_root_sh *to)
+copy_order(struct value_copy *c, const struct type_root_sh *from, struct type_root_sh *to)
 {
     struct shm_records order = {.seq = {.region = c->to->region,
                                     .tx = c->to->tx,
@@ -164,7 +165,7 @@ type_copy_due(struct type_at *to, const struct shm_entry_sh *from)
 }
 
 static bool
-copy_root(struct copy *c, const struct shm_entry_sh *from, struct type_root_sh *root)
+copy_root(struct value_copy *c, const struct shm_entry_sh *from, struct type_root_sh *root)
 {
     struct shm_region *r = c->to->region;
     struct type_root_sh *old = type_root(r, from);
@@ -177,7 +178,7 @@ copy_root(struct copy *c, const struct shm_entry_sh *from, struct type_root_sh *
 bool
 type_copy_members(struct type_at *to, const struct shm_entry_sh *from)
 {
-    struct copy c = {.to = to};
+    struct value_copy c = {.to = to};
     unsigned sequences = type_root_sequence_count(from);
     shm_off off = type_root_new(to->tx, to->shard, sequences);
     size_t vlen = shm_entry_vlen(from);
@@ -187,13 +188,13 @@ type_copy_members(struct type_at *to, const struct shm_entry_sh *from)
     memcpy(value, shm_entry_value(from), vlen);
     memcpy(value, &off, sizeof off);
     memset(value + sizeof off, 0, type_row(from)->blobs * sizeof(struct shm_blob_sh));
-    /* The copy may come back under the original's key. A sweep that went on in it would miss the
+    /* The copy may come back under the original's key. A sweep that continued in it would miss the
      * fields that it has removed from the original meanwhile. */
     if (from->flags & SHM_ENTRY_MEMBER_TTL)
         memset(value + offsetof(struct hash_timed_sh, sweep), 0, sizeof(uint64_t));
-    if (sequences > 0 && !begin_notes(&c, type_root(to->region, from)->members.count))
+    if (sequences > 0 && !open_offset_map(&c, type_root(to->region, from)->members.count))
         return false;
     bool ok = copy_root(&c, from, shm_at(to->region, off));
-    forget(&c);
+    free_offset_map(&c);
     return ok && (!type_row(from)->rejoin || type_row(from)->rejoin(to));
 }

@@ -1,4 +1,5 @@
-/* type_dictionary.h - the dictionaries of compressed values, in the region and in each process.
+/* type_dictionary.h - stores the dictionaries of compressed values in the region, and keeps each
+ * process's copies.
  *
  * The region has a table of them (struct shm_cold_sh); a record names its dictionary by
  * the number of its place there. New records use the current one. An older one is retired when no
@@ -24,9 +25,9 @@ type_dictionary_bit(unsigned number)
 
 /* The number of the dictionary for new records, or COLD_NO_DICTIONARY. */
 unsigned type_dictionary_current(const struct shm_region *r);
-/* What tells it from all others that have had its number; 0: there is none. */
+/* An id that distinguishes it from earlier dictionaries with its number; 0: there is none. */
 uint64_t type_dictionary_current_id(const struct shm_region *r);
-/* Those that are not retired. Without a lock, these three are hints. */
+/* The set of those that are not retired. Without a lock, these three results are hints. */
 uint32_t type_dictionary_set(const struct shm_region *r);
 
 /* ---- private copies ---- */
@@ -44,18 +45,18 @@ void type_dictionary_forget(const struct shm_region *r);
 /* ---- changes ---- */
 
 /* Begins a transaction that may add one to this shard, and waits patience_us for each lock. False:
- * nothing was begun (tx->want). */
+ * no transaction has begun (tx->want). */
 bool type_dictionary_begin(struct shm_tx *tx, uint16_t shard, uint32_t patience_us);
 /* Stores a dictionary in the shard, and makes it the current one. False: tx->want, or, if that is
  * SHM_WANT_NOTHING, the table is full. */
 bool type_dictionary_add(struct shm_tx *tx, unsigned shard, const char *bytes, size_t n);
-/* No key has a record of any dictionary in this set. */
+/* Retires this set of dictionaries, which no key's record uses any more. */
 bool type_dictionary_retire(struct shm_tx *tx, uint32_t set);
 /* Retires all, if the transaction has removed the last key. */
 bool type_dictionary_flush(struct shm_tx *tx);
 /* Could a retired one be freed? Needs no lock. */
 bool type_dictionary_has_garbage(const struct shm_region *r);
-/* Frees those. */
+/* Frees the retired ones. */
 bool type_dictionary_collect(struct shm_tx *tx);
 
 #endif

@@ -1,4 +1,4 @@
-/* type_elements.c - runs of listpack elements in plain memory (see type_elements.h). */
+/* type_elements.c - see type_elements.h. */
 #include "runtime/value/type_elements.h"
 
 #include "lib/base/apart.h"
@@ -10,7 +10,7 @@ _Static_assert(
 /* ---- making an element ---- */
 
 static void
-head_done(struct type_element *e, size_t nhead, bool content)
+finish_head(struct type_element *e, size_t nhead, bool content)
 {
     size_t size = nhead + (content ? e->len : 0);
     e->nhead = (uint8_t)nhead;
@@ -23,7 +23,7 @@ type_element_of_int(struct type_element *e, int64_t number)
 {
     e->bytes = NULL;
     e->len = 0;
-    head_done(e, listpack_int_write(number, e->head), false);
+    finish_head(e, listpack_int_write(number, e->head), false);
 }
 
 void
@@ -33,7 +33,7 @@ type_element_of_any(struct type_element *e, const char *bytes, size_t n)
     bool is_int = decimal_read(bytes, n, &number);
     e->bytes = bytes;
     e->len = n;
-    head_done(
+    finish_head(
         e, is_int ? listpack_int_write(number, e->head) : listpack_head_write(n, e->head), !is_int);
 }
 
@@ -47,7 +47,7 @@ type_element_of(struct type_element *e, const char *bytes, size_t n)
     e->bytes = bytes;
     e->len = n;
     e->head[0] = TYPE_ELEMENT_BLOB;
-    head_done(e, TYPE_ELEMENT_BLOB_HEAD, false);
+    finish_head(e, TYPE_ELEMENT_BLOB_HEAD, false);
 }
 
 bool
@@ -231,10 +231,9 @@ type_elements_edit(
 
 /* ---- bytes that are not trusted ---- */
 
-/* The element that the string or number with this head gets. False: it does not lie within n
- * bytes. */
+/* Encodes the string or number with this head again. False: it does not lie within n bytes. */
 static bool
-again(struct type_element *e, const struct listpack_head *h, const uint8_t *p, size_t n)
+encode_again(struct type_element *e, const struct listpack_head *h, const uint8_t *p, size_t n)
 {
     if (h->content > n - h->bytes)
         return false;
@@ -258,7 +257,7 @@ type_elements_check(const uint8_t *p, size_t n)
         size_t size = TYPE_ELEMENT_BLOB_HEAD + 1;
         return n >= size && p[size - 1] == TYPE_ELEMENT_BLOB_HEAD ? size : 0;
     }
-    if (!listpack_head_read(p, n, &h) || !again(&e, &h, p, n) || e.size > n ||
+    if (!listpack_head_read(p, n, &h) || !encode_again(&e, &h, p, n) || e.size > n ||
         memcmp(p, e.head, e.nhead) != 0)
         return 0;
     size_t nback = listpack_back_write(e.nhead + (e.content ? e.len : 0), back);

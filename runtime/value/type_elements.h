@@ -1,24 +1,24 @@
-/* type_elements.h - strings one after the other in the form that Redis's listpacks have, without
- * head and end mark.
+/* type_elements.h - reads and edits a "run": strings one after the other in Redis's listpack
+ * encoding, without the listpack's header and end mark.
  *
  * Small lists, sets and sorted sets, the packs of large lists, and the nodes of streams are such
- * runs, so files and DUMP copy them. A string has exactly one form: the shortest integer if its
- * decimal text is one's, else its bytes behind the shortest head. So equal strings are equal
- * bytes, and searching compares encodings:
+ * runs, so files and DUMP copy them. A string has exactly one form: the shortest integer encoding
+ * if it is the decimal text of an integer, else its bytes after the shortest head. So equal strings
+ * are equal bytes, and searching compares encodings:
  *
  *     struct type_element e;
  *     type_element_of(&e, bytes, n);
  *     at = type_elements_find(region, run, used, 0, 1, &e);          at == used: not there
  *     used = type_elements_edit(run, used, at, type_elements_size(run + at), &e, 1);
  *
- * A string of more than TYPE_ELEMENT_MAX bytes is a blob: the element, under an encoding that
- * listpacks do not use, names it and says when it was born, since a snapshot's frozen leaves may
- * name the same. Such a run is no listpack.
+ * A string of more than TYPE_ELEMENT_MAX bytes lies in a blob. Its element, in an encoding that
+ * listpacks do not use, has the blob and its birth epoch, because a snapshot's frozen leaves may
+ * refer to the same blob. Such a run is not a listpack.
  *
  *   0xF5 | struct type_element_blob_sh | 25
  *
- * Everything works on plain memory: what is noted, whether there is room, and who frees blobs is
- * the caller's. Runs in the region are trusted; what is not goes through type_elements_check.
+ * All functions work on plain memory. The caller writes the undo records, checks for room, and
+ * frees blobs. Runs in the region are trusted; all others go through type_elements_check.
  * Locks: those of the memory. Fails: never.
  */
 #ifndef KVSTASH_TYPES_TYPE_ELEMENTS_H
@@ -39,7 +39,7 @@ struct type_element_blob_sh {
 #define TYPE_ELEMENT_BLOB 0xF5u /* its encoding */
 #define TYPE_ELEMENT_BLOB_HEAD (1 + sizeof(struct type_element_blob_sh))
 
-/* A string made ready to be looked for and written. The bytes stay the caller's. */
+/* An encoded string, ready to be searched for or written. The bytes stay the caller's. */
 struct type_element {
     const char *bytes;
     size_t len;
@@ -50,11 +50,11 @@ struct type_element {
 };
 
 void type_element_of(struct type_element *e, const char *bytes, size_t n);
-/* The same for runs that have strings of any length in them (nodes of streams). */
+/* The same for runs that hold strings of any length inline (nodes of streams). */
 void type_element_of_any(struct type_element *e, const char *bytes, size_t n);
-/* The same as of the number's decimal text; e->bytes is NULL. */
+/* The same for a number, as if for its decimal text; e->bytes is NULL. */
 void type_element_of_int(struct type_element *e, int64_t number);
-/* Must it be a blob? It can be looked for as it is; to be written it needs one: */
+/* Does it need a blob? It can be searched for without one, but not written. */
 static inline bool
 type_element_is_long(const struct type_element *e)
 {
@@ -62,7 +62,7 @@ type_element_is_long(const struct type_element *e)
 }
 /* Makes the blob of a long element. False: tx->want. */
 bool type_element_store(struct shm_tx *tx, unsigned shard, struct type_element *e);
-/* Writes it: e->size bytes. Returns what is behind them. */
+/* Writes its e->size bytes, and returns their end. */
 uint8_t *type_element_write(uint8_t *to, const struct type_element *e);
 
 /* ---- stepping: offsets of elements in a run ---- */
@@ -99,9 +99,9 @@ size_t type_elements_seek(const uint8_t *run, size_t used, uint64_t count, uint6
 
 /* The string at p. The view is valid as long as the bytes stay. */
 void type_elements_view(struct string_view *v, const struct shm_region *r, const uint8_t *p);
-/* Its number; false: it is none. */
+/* Reads the element as a number. False: it is not one. */
 bool type_elements_int(const uint8_t *p, int64_t *number);
-/* The blob that it names; false: it names none. */
+/* Reads the element's blob. False: it has none. */
 static inline bool
 type_elements_blob(const uint8_t *p, struct type_element_blob_sh *blob)
 {
@@ -111,7 +111,7 @@ type_elements_blob(const uint8_t *p, struct type_element_blob_sh *blob)
     return true;
 }
 
-/* ---- comparing; the region is looked at for blobs only ---- */
+/* ---- comparing; only blobs need the region --------------------------------------------------- */
 
 bool type_elements_blob_equal(
     const struct shm_region *r, const uint8_t *p, const struct type_element *e);
@@ -129,8 +129,8 @@ type_elements_equal(const struct shm_region *r, const uint8_t *p, const struct t
  * is an element or the end, and the run has whole steps from there. */
 size_t type_elements_find(const struct shm_region *r, const uint8_t *run, size_t used, size_t from,
     unsigned step, const struct type_element *e);
-/* Below, at or above 0 as the string at p comes before, is, or comes behind these bytes: by
- * memcmp, then by length. */
+/* Compares the string at p with these bytes, by memcmp and then by length. Returns less than, equal
+ * to or more than 0. */
 int type_elements_compare(
     const struct shm_region *r, const uint8_t *p, const char *bytes, size_t n);
 
@@ -139,14 +139,14 @@ int type_elements_compare(
 /* Copies the run with the `old` bytes at `at` replaced by n elements; returns the new size. */
 size_t type_elements_compose(uint8_t *to, const uint8_t *run, size_t used, size_t at, size_t old,
     const struct type_element *e, unsigned n);
-/* The same where it lies. The elements' bytes lie elsewhere. */
+/* The same in place. The elements' bytes must not lie in the run. */
 size_t type_elements_edit(
     uint8_t *run, size_t used, size_t at, size_t old, const struct type_element *e, unsigned n);
 
 /* ---- bytes that are not trusted ---- */
 
-/* The size of the element at p if it lies within n bytes and has the one form that its string
- * gets; else 0. What a blob's element refers to is not looked at. */
+/* The size of the element at p if it lies within n bytes and has the one form that its string gets;
+ * else 0. It does not check the blob that an element refers to. */
 size_t type_elements_check(const uint8_t *p, size_t n);
 
 #endif

@@ -1,4 +1,4 @@
-/* type_field.c - building entries of members (contract in type_field.h).
+/* type_field.c - see type_field.h.
  *
  * Process: workers, loaders. Locks: the shard's. Crash: class T. Fails: tx->want.
  */

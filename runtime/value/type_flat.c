@@ -1,4 +1,4 @@
-/* type_flat.c - runs of bytes in sections (see type_flat.h).
+/* type_flat.c - see type_flat.h.
  *
  * Process: all that touch values. Locks: the shard's. Crash: class T. Fails: tx->want.
  */
@@ -12,7 +12,7 @@
 
 /* ---- changes --------------------------------------------------------------------------------- */
 
-/* Out of its entry, or out of nothing, into a blob. */
+/* Moves an inline value into a blob, or creates the value as a blob. */
 static bool
 make_blob(struct type_at *v, const struct string_view *old, size_t len, uint64_t max)
 {
@@ -84,8 +84,8 @@ is_hole(const struct type_at *v, size_t at)
     return !shm_blob_at(v->region, &b, at, &n);
 }
 
-/* Leaf by leaf: a hole that gets nothing but zeros stays one, so that a filter takes no more memory after it
- * was loaded than before. */
+/* It writes leaf by leaf. A hole that gets only zeros stays a hole, so that a filter takes no more
+ * memory after a load than before. */
 bool
 type_flat_write(struct type_at *v, size_t at, const void *bytes, size_t n)
 {
@@ -121,7 +121,8 @@ type_flat_open(struct type_flat_cells *f, const struct type_at *v)
     f->leaves_known = root->level == 1 ? shm_index_room(v->region, root) : 0;
 }
 
-/* Where n bytes may be overwritten after a note. NULL: they need a new block, or lie in two. */
+/* Returns where n bytes may be overwritten after an undo record. NULL: they need a new block, or
+ * lie in two. */
 static char *
 writable_place(const struct type_flat_cells *f, size_t at, size_t n)
 {
@@ -177,9 +178,9 @@ type_flat_fits_dump(const struct type_at *v)
     return value.len <= SHM_BLOB_MAX;
 }
 
-/* ---- out ------------------------------------------------------------------------------------- */
+/* ---- output ---------------------------------------------------------------------------------- */
 
-/* The section's bytes as one string. */
+/* Outputs the section's bytes as one string. */
 static bool
 give_bytes(const struct string_view *v, size_t at, size_t n, struct type_sink *to)
 {
@@ -196,7 +197,7 @@ give_bytes(const struct string_view *v, size_t at, size_t n, struct type_sink *t
     return type_module_give_string(to, bytes, n);
 }
 
-/* The first head, and all that follows its section, which ends at `at`. */
+/* Outputs the first head, and all that follows its section, which ends at `at`. */
 static bool
 give_rest(const struct string_view *v, size_t at, const struct type_ops *row, struct type_sink *to)
 {
@@ -244,7 +245,7 @@ type_flat_give(const struct type_at *v, struct type_sink *to)
     return true;
 }
 
-/* A head is complete. */
+/* Starts a section whose head is complete. */
 static bool
 begin_section(struct type_flat_out *f, const struct type_ops *row, struct buf *out)
 {

@@ -1,16 +1,16 @@
-/* type_flat.h - values of modules that are a run of bytes, as sketches are.
+/* type_flat.h - stores module values that are a flat array of bytes, such as sketches.
  *
  *   section  | head, 64 bytes: numbers, the type's own | bytes: bits, cells ... |
  *   value    | section | section | ...
  *
- * They lie as strings do, in the entry or in a blob, with the encodings TYPE_STRING_RAW and
- * TYPE_STRING_BLOB: a change notes and touches what differs and no more, and bytes that were never
- * written are holes. A value grows by another section at its end.
+ * They are stored like strings, in the entry or in a blob, with the encodings TYPE_STRING_RAW and
+ * TYPE_STRING_BLOB. A change notes and touches only what differs, and bytes that were never written
+ * are holes. A value grows by another section at its end.
  *
- * The row says what a file has of a section (`section`, type_row.h): numbers, then its bytes as one
- * string, then numbers again. Where a file's order is another one than the bytes', the value has no
- * sections, and the row's `parts` gives it out as a whole. A row with both has one section, and
- * `parts` gets the value without that section's bytes.
+ * The row's `section` (type_row.h) says how a file stores a section: numbers, then its bytes as one
+ * string, then numbers again. If a file has the data in another order, the value has no sections,
+ * and the row's `parts` writes it as a whole. A row with both has one section, and `parts` gets the
+ * value without that section's bytes.
  *
  * Locks: the shard's; reading an inline value works on a private copy as well (tx NULL). Changing
  * calls run inside a transaction. Fails: false with tx->want.
@@ -33,10 +33,10 @@
 /* Bytes of all sections together. A value without sections has at most SHM_BLOB_MAX. */
 #define TYPE_FLAT_SECTIONS_MAX SHM_BLOB_CAPACITY
 
-/* Appends a section; the first one makes the value. bytes NULL: n zeros. */
+/* Appends a section; the first one creates the value. With bytes NULL it appends n zeros. */
 bool type_flat_add(struct type_at *v, const char head[TYPE_FLAT_HEAD], const char *bytes, size_t n);
-/* Sets the value's length, up to SHM_BLOB_MAX, and makes the value if there is none. What is new is
- * zeros. */
+/* Sets the value's length, up to SHM_BLOB_MAX, and creates the value if there is none. New bytes
+ * are zeros. */
 bool type_flat_resize(struct type_at *v, size_t len);
 /* Overwrites n bytes at `at`; the value's length stays. */
 bool type_flat_write(struct type_at *v, size_t at, const void *bytes, size_t n);
@@ -58,10 +58,10 @@ struct type_flat_cells {
     bool is_shared; /* a snapshot may still need the leaves as they are */
 };
 
-/* There is a value. Only a caller that may change it calls type_flat_set. */
+/* The value must exist. Only a caller that may change it calls type_flat_set. */
 void type_flat_open(struct type_flat_cells *f, const struct type_at *v);
-/* Where a cell lies, until the next change. Its size is a power of two of at most 64, and `at` is a
- * multiple of that, so it lies in one piece. */
+/* Returns a cell's address, which is valid until the next change. Its size is a power of two of at
+ * most 64, and `at` is a multiple of that, so it lies in one piece. */
 static inline const char *
 type_flat_cell(const struct type_flat_cells *f, size_t at)
 {
@@ -87,11 +87,11 @@ uint64_t type_flat_length(const struct type_at *v);
 /* The row's `give`. */
 bool type_flat_give(const struct type_at *v, struct type_sink *to);
 
-/* The same for a value whose bytes come one after the other, as a snapshot has a large one: writes
- * the parts to the file's buffer. Zero at first. */
+/* The same for a large value whose bytes a snapshot delivers in pieces: writes the parts to the
+ * file's buffer. The struct starts as zeros. */
 struct type_flat_out {
     uint64_t left; /* bytes of the section's string that are still to come */
-    uint32_t got;  /* bytes of `head` that came */
+    uint32_t got;  /* bytes of `head` that have arrived */
     char head[TYPE_FLAT_HEAD];
 };
 bool type_flat_write_out(struct type_flat_out *f, const struct type_ops *row, const char *bytes,

@@ -1,10 +1,10 @@
 /* type_hash_sweep.c - removes a hash's expired fields (see type_hash_timed.h).
  *
- * In a tree, each segment knows the earliest expiry in it, as segments of keys do. So a sweep mostly
- * looks at their heads: 4096 of a hash of a million fields.
+ * In a tree, each segment knows the earliest expiry in it, as segments of keys do. So a sweep
+ * mostly reads the segments' heads: 4096 for a hash of a million fields.
  *
- * Process: housekeeper. Locks: the shard's, in a transaction. Crash: class T; the next sweep begins
- * anew. Fails: tx->want; `s` is to be as before then.
+ * Process: housekeeper. Locks: the shard's, in a transaction. Crash: class T; the next sweep starts
+ * over. Fails: tx->want; the caller then restores `s`.
  */
 #include "lib/base/clock.h"
 #include "shm/shm_keep.h"
@@ -12,10 +12,10 @@
 #include "runtime/value/type_hash_parts.h"
 #include "runtime/value/type_hash_timed.h"
 
-/* In one step, which keeps others from the hash: */
-#define SEGMENTS 64u /* whose heads are looked at */
-#define LOOKED 512u  /* fields looked at; most are not in the processor's cache */
-#define FIELDS 32u   /* removed */
+/* The limits of one step, during which no other process can use the hash: */
+#define SEGMENTS 64u /* segment heads read */
+#define LOOKED 512u  /* fields read; most are not in the processor's cache */
+#define FIELDS 32u   /* fields removed */
 
 static int64_t
 earlier(int64_t a, int64_t b)
@@ -66,7 +66,7 @@ sweep_pack(struct type_at *h, int64_t before_ms, type_hash_gone_fn *gone, void *
 
 /* ---- trees ----------------------------------------------------------------------------------- */
 
-struct look {
+struct sweep_step {
     const struct shm_region *region;
     int64_t before_ms, first;
     unsigned n, looked;
@@ -76,12 +76,12 @@ struct look {
 };
 
 /* Notes a segment's expired fields. If there is none, the segment learns its earliest expiry. That
- * needs no note for an undo, because it is true whatever becomes of the transaction. In a
- * command it is not: an undo could bring a field with an earlier time back. */
+ * needs no undo record, because it is true whether the transaction commits or not. In a command it
+ * needs one: an undo could bring back a field with an earlier time. */
 static void
-look_through(void *arg, struct shm_segment_sh *s)
+note_expired_fields(void *arg, struct shm_segment_sh *s)
 {
-    struct look *l = arg;
+    struct sweep_step *l = arg;
     unsigned noted = l->n;
     int64_t first = SHM_NEVER;
     if (s->min_expiry >= l->before_ms) {
@@ -119,9 +119,9 @@ remove_member(struct type_at *h, const struct shm_tree *t, struct shm_entry_sh *
     return shm_table_remove(h->tx, t, position, &place) && shm_keep_release(h->tx, t, position, e);
 }
 
-/* Begins a sweep, or goes on with one. False: the key has another value by now, or tx->want. */
+/* Begins or continues a sweep. False: the key has another value by now, or tx->want. */
 static bool
-is_own_sweep(struct type_at *h, struct type_hash_sweep *s, struct hash_timed_sh *now)
+claim_sweep(struct type_at *h, struct type_hash_sweep *s, struct hash_timed_sh *now)
 {
     memcpy(now, shm_entry_value(h->entry), sizeof *now);
     if (s->number)
@@ -139,9 +139,9 @@ sweep_tree(struct type_at *h, struct type_hash_sweep *s, int64_t before_ms, type
     void *arg, bool *more)
 {
     struct hash_timed_sh now;
-    struct look l = {
+    struct sweep_step l = {
         .region = h->region, .before_ms = before_ms, .undo = s->in_command ? h->tx : NULL};
-    if (!is_own_sweep(h, s, &now))
+    if (!claim_sweep(h, s, &now))
         return h->tx->want == SHM_WANT_NOTHING;
     struct shm_tree t = shm_tree_of_fields(
         h->region, h->shard, &type_root(h->region, h->entry)->members);
@@ -149,7 +149,7 @@ sweep_tree(struct type_at *h, struct type_hash_sweep *s, int64_t before_ms, type
     *more = true;
     for (unsigned i = 0; i < SEGMENTS && *more && !l.full && l.looked < LOOKED; i++) {
         uint64_t at = s->cursor;
-        *more = shm_table_walk(&t, &s->cursor, look_through, &l);
+        *more = shm_table_walk(&t, &s->cursor, note_expired_fields, &l);
         if (l.full)
             s->cursor = at; /* the rest of this segment comes next */
     }

@@ -1,8 +1,8 @@
 /* type_hash_timed.c - hashes whose fields may expire (see type_hash_timed.h).
  *
- * Process: workers, loaders, housekeeper. Locks: the shard's, needed. Crash: class T, undone. Fails:
- * want of memory is returned; a change that failed leaves the handle unusable, as its transaction is
- * aborted.
+ * Process: workers, loaders, housekeeper. Locks: the shard's, needed. Crash: class T, undone.
+ * Fails: lack of memory is returned. A failed change leaves the handle unusable, because its
+ * transaction is aborted.
  */
 #include "runtime/value/type_hash_timed.h"
 
@@ -19,12 +19,12 @@ _Static_assert(
     "a pack fits any entry");
 
 static char *
-part_of(const struct type_at *h, size_t offset)
+value_bytes_at(const struct type_at *h, size_t offset)
 {
     return shm_entry_value(h->entry) + offset;
 }
 
-/* A field expires at this time: later sweeps have to know. */
+/* Records a field's expiry for later sweeps. */
 static bool
 note_expiry(struct type_at *h, int64_t expiry_ms)
 {
@@ -32,7 +32,7 @@ note_expiry(struct type_at *h, int64_t expiry_ms)
     if (expiry_ms < 0)
         return true;
     if (type_hash_is_tree(h->entry)) {
-        char *at = part_of(h, offsetof(struct hash_timed_sh, since));
+        char *at = value_bytes_at(h, offsetof(struct hash_timed_sh, since));
         memcpy(&since, at, sizeof since);
         if (expiry_ms < since && !shm_tx_write(h->tx, at, &expiry_ms, sizeof expiry_ms))
             return false;
@@ -57,9 +57,10 @@ type_hash_timed_lost(struct type_at *h, int64_t expiry_ms)
     return h->due(h, first);
 }
 
-/* ---- becoming a timed one -------------------------------------------------------------------- */
+/* ---- conversion to a timed encoding ---------------------------------------------------------- */
 
-/* Is a tree of so many fields, none longer than this, still a pack for Redis? */
+/* Returns TIMED_SMALL if Redis would keep `count` fields, none longer than `longest`, in a
+ * listpack. */
 static unsigned
 tree_encoding(const struct type_at *h, uint64_t count, size_t longest)
 {
@@ -117,9 +118,9 @@ become_tree(struct type_at *h, unsigned encoding)
     return true;
 }
 
-/* A pair as a TIMED_PACK has it, at the end of `raw`. False: it does not fit. */
+/* Appends a pair to `raw` in the form of a TIMED_PACK. False: it does not fit. */
 static bool
-add_raw(
+append_timed_pair(
     uint8_t raw[TYPE_HASH_TIMED_MAX], size_t *used, const struct type_pair *pair, int64_t expiry_ms)
 {
     char value[TYPE_HASH_TIMED_MAX];
@@ -153,7 +154,7 @@ become_timed_pack(struct type_at *h)
         type_hash_walk_begin(&w, h->region, old);
     while (old && fits && type_hash_walk_next(&w, &pair)) {
         type_pack_decode(&pair, &buffer);
-        fits = add_raw(raw, &used, &pair, TYPE_MEMBERS_NO_EXPIRY);
+        fits = append_timed_pair(raw, &used, &pair, TYPE_MEMBERS_NO_EXPIRY);
     }
     if (!fits)
         return become_tree(h, TYPE_HASH_TIMED_SMALL);
@@ -163,7 +164,7 @@ become_timed_pack(struct type_at *h)
     if (!h->grow(h, encoding, TYPE_HASH_TIMED_HEAD + room))
         return false;
     memcpy(shm_entry_value(h->entry), head, sizeof head); /* a fresh block */
-    memcpy(part_of(h, TYPE_HASH_TIMED_HEAD), raw, used);
+    memcpy(value_bytes_at(h, TYPE_HASH_TIMED_HEAD), raw, used);
     if (!type_entry_set_shape(h->tx, h->entry, encoding, TYPE_HASH_TIMED_HEAD + used))
         return false;
     if (old && shm_entry_encoding(old) == TYPE_HASH_CHAIN)
@@ -217,7 +218,7 @@ type_hash_timed_set(struct type_at *h, const char *field, size_t flen, const cha
     if (expiry_ms == TYPE_MEMBERS_KEEP_EXPIRY)
         expiry_ms = before_ms;
     unsigned tree = tree_encoding(h, count, longest);
-    if (tree == TYPE_HASH_TIMED_TREE || !add_raw(raw, &size, &pair, expiry_ms) ||
+    if (tree == TYPE_HASH_TIMED_TREE || !append_timed_pair(raw, &size, &pair, expiry_ms) ||
         s.used - s.pair.size + size > TYPE_HASH_TIMED_MAX)
         return become_tree(h, tree) ? set_in_tree(h, &pair, expiry_ms) : TYPE_HASH_FAILED;
     type_pack_read(raw, false, &raw_pair);
@@ -335,7 +336,7 @@ give_tree(const struct type_at *v, struct type_sink *to)
     return !g.stopped;
 }
 
-/* All fields go out, also those whose time is over: the server that gets them removes them. */
+/* It outputs expired fields too; the server that gets them removes them. */
 bool
 type_hash_timed_give(const struct type_at *v, struct type_sink *to)
 {

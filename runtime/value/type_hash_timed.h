@@ -5,16 +5,17 @@
  *   TIMED_SMALL  struct hash_timed_sh: a tree within a pack's limits   listpackex
  *   TIMED_TREE   struct hash_timed_sh                                  hashtable
  *
- * In a pack, each value has the field's expiry in front: 8 bytes, 0 for none. In a tree, a field is an
+ * In a pack, the field's expiry precedes each value: 8 bytes, 0 for none. In a tree, a field is an
  * entry as a key is, so its expiry is the entry's. `due` stands where every key with
  * SHM_ENTRY_MEMBER_TTL has it (shm_entry.h): no field expires before. A hash gets one of these
  * encodings with its first expiry, and keeps it, as in Redis.
  *
- * Readers see no field whose time is over (type_at.now_ms), but type_hash_length counts them until
+ * Readers see no expired field (type_at.now_ms), but type_hash_length counts them until
  * type_hash_sweep removes them.
  *
- * A set whose members may expire (types/set/type_set.h) lies as such a hash with empty values, and
- * all functions of hashes work on it. Its encodings are TIMED_TREE and TYPE_HASH_TIMED_SET_PACK.
+ * A set whose members may expire (types/set/type_set.h) is stored as such a hash with empty values,
+ * and all functions of hashes work on it. Its encodings are TIMED_TREE and
+ * TYPE_HASH_TIMED_SET_PACK.
  *
  * Locks, failures: as in type_hash.h.
  */
@@ -36,9 +37,9 @@ struct hash_timed_sh {
     uint64_t root; /* offset of the struct type_root_sh */
     int64_t due;
     /* A sweep goes through a large tree in steps, and learns when the next field expires. Meanwhile
-     * others give fields new times, also where it has been: */
+     * writers may give fields new times, also in the part that it has passed: */
     int64_t since;  /* the earliest time given since the sweep began */
-    uint64_t sweep; /* its number: if another one stands here, the key has another value now */
+    uint64_t sweep; /* the sweep's number; if it differs, the key has another value now */
 };
 
 static inline bool
@@ -66,35 +67,35 @@ type_hash_encoding_is_timed(unsigned type, unsigned encoding)
 
 /* Gives a hash one of these encodings; a handle without an entry gets an empty pack. */
 bool type_hash_become_timed(struct type_at *h);
-/* As type_hash_set, and the field expires at this time in ms, never (TYPE_MEMBERS_NO_EXPIRY), or when
- * it did before (TYPE_MEMBERS_KEEP_EXPIRY). */
+/* As type_hash_set, and the field expires at expiry_ms, never (TYPE_MEMBERS_NO_EXPIRY), or as
+ * before (TYPE_MEMBERS_KEEP_EXPIRY). */
 enum type_hash_set type_hash_set_until(struct type_at *h, const char *field, size_t flen,
     const char *value, size_t vlen, int64_t expiry_ms);
-/* When the field expires, in ms; TYPE_MEMBERS_NO_EXPIRY, TYPE_MEMBERS_ABSENT. */
+/* Returns the field's expiry in ms, TYPE_MEMBERS_NO_EXPIRY or TYPE_MEMBERS_ABSENT. */
 int64_t type_hash_expiry(const struct type_at *h, const char *field, size_t flen);
-/* Gives a field that is there another expiry, or none. */
+/* Sets or removes the expiry of an existing field. */
 bool type_hash_expire(struct type_at *h, const char *field, size_t flen, int64_t expiry_ms);
-/* May a field be there that is not shown? */
+/* May the hash have expired fields that readers do not see? */
 static inline bool
 type_hash_hides(const struct type_at *h)
 {
     return h->entry && shm_entry_due(h->entry) < h->now_ms;
 }
-/* How many fields readers see. Looks at each if some may be hidden. */
+/* Counts the fields that readers see. It visits each one if some may have expired. */
 uint64_t type_hash_shown(const struct type_at *h);
 
 /* ---- removing what has expired --------------------------------------------------------------- */
 
-/* Where a sweep over a large hash stands. Zeroed at its start, but for `in_command`. */
+/* The position of a sweep over a large hash. It starts as zeros, except for `in_command`. */
 struct type_hash_sweep {
     uint64_t cursor, number;
-    int64_t first;   /* when the next of those that stay expires */
+    int64_t first;   /* the earliest expiry of the remaining fields */
     bool in_command; /* its transaction may have removed or prolonged fields before */
 };
-/* Is told each field before it goes. */
+/* The sweep calls this for each field before it removes it. */
 typedef void type_hash_gone_fn(void *arg, const struct string_view *field);
 /* Removes fields that expired before this time: all of a pack, some 32 of a tree. *more: call it
- * again, from where `s` stands now; else the hash knows when the next one is due. */
+ * again with `s`; else the hash has its next expiry. */
 bool type_hash_sweep(struct type_at *h, struct type_hash_sweep *s, int64_t before_ms,
     type_hash_gone_fn *gone, void *arg, bool *more);
 
@@ -103,8 +104,8 @@ bool type_hash_sweep(struct type_at *h, struct type_hash_sweep *s, int64_t befor
 /* type_hash_set_until for a hash that has one of these encodings. */
 enum type_hash_set type_hash_timed_set(struct type_at *h, const char *field, size_t flen,
     const char *value, size_t vlen, int64_t expiry_ms);
-/* A field of a TIMED_PACK no longer expires at this time: if it was the first to, the hash learns which
- * is now. (A tree learns that from its next sweep.) */
+/* Call it when a field of a TIMED_PACK no longer expires at this time. If that was the earliest
+ * expiry, it finds the new one. (A tree learns that from its next sweep.) */
 bool type_hash_timed_lost(struct type_at *h, int64_t expiry_ms);
 /* Takes the expiry off a TIMED_PACK's pair, and returns it. */
 static inline int64_t
@@ -116,7 +117,7 @@ type_hash_timed_open(struct type_pair *pair)
     pair->vlen -= sizeof expiry_ms;
     return expiry_ms ? expiry_ms : TYPE_MEMBERS_NO_EXPIRY;
 }
-/* Makes a pack's pair field and value. False: its time is over. */
+/* Reduces a pack's pair to field and value. False: the field has expired. */
 static inline bool
 type_hash_pack_shows(const struct type_at *h, struct type_pair *pair)
 {

@@ -1,4 +1,5 @@
-/* type_leaf.h - which leaves types hang into sequences (shm_seq.h): the `kind` in a leaf's head. */
+/* type_leaf.h - the kinds of leaves that types store in sequences (shm_seq.h): the `kind` in a
+ * leaf's head. */
 #ifndef KVSTASH_TYPES_TYPE_LEAF_H
 #define KVSTASH_TYPES_TYPE_LEAF_H
 
@@ -14,14 +15,14 @@ enum type_leaf {
     TYPE_LEAF_ARRAY = 8,        /* a pack of an array's elements */
 };
 
-/* Tells shm_seq.h how a document's leaves are checked. Once, before any process forks. Here, because
- * type_value.h needs no more of documents. */
+/* Registers the check of a JSON document's leaves with shm_seq.h. Call it once, before the first
+ * fork. It is declared here, because type_value.h needs nothing else of documents. */
 void type_json_init(void);
-/* Tells shm_seq what a list's leaves refer to. Once, before any process forks. */
+/* Registers what a list's leaves refer to. Call it once, before the first fork. */
 void type_list_init(void);
-/* Told once before any process forks: what leaves of streams refer to. */
+/* The same for the leaves of streams. */
 void type_stream_init(void);
-/* Tells shm_seq.h how the leaves of time series are checked. Once, before any process forks. */
+/* Registers the check of a time series' leaves. Call it once, before the first fork. */
 void type_series_init(void);
 /* The same for the leaves of sets, and what they refer to. */
 void type_set_init(void);

@@ -1,8 +1,9 @@
-/* type_members.c - members of large values (see type_members.h): a tree over entries, the same as a database's, and a member is
- * set as a key is.
+/* type_members.c - see type_members.h. The index is the same kind of tree as a database's, and a
+ * member is set like a key.
  *
- * Process: workers, loaders, housekeeper. Locks: the shard's, needed. Crash: class T, undone. Fails: want of memory is returned; a
- * change that failed leaves the handle unusable, as its transaction is aborted.
+ * Process: workers, loaders, housekeeper. Locks: the shard's, needed. Crash: class T, undone.
+ * Fails: lack of memory is returned. A failed change leaves the handle unusable, because its
+ * transaction is aborted.
  */
 #include "runtime/value/type_members.h"
 
@@ -161,7 +162,8 @@ type_members_expiry(const struct type_at *v, const char *name, size_t len)
     return shm_entry_expiry(place.entry);
 }
 
-/* The same entry in a new block, with room for a time or without; what it refers to is its own now. */
+/* Copies the entry to a new block with or without room for an expiry. The new one owns what it
+ * refers to. */
 static bool
 rebuild_with_expiry(
     struct shm_tx *tx, const struct shm_tree *t, struct shm_place *place, int64_t expiry_ms)

@@ -1,8 +1,8 @@
-/* type_root.c - freeing, measuring and checking of large values (see type_root.h).
+/* type_root.c - see type_root.h.
  *
- * Who frees what. A few members are freed at once, and more go to the reclaim list; with a keep
- * they stay until it ends. Sequences that are the value itself leave to a keep what it has frozen;
- * those that only tell the order of members are of no use to a snapshot and go at once.
+ * A few members are freed at once, and more go to the reclaim list; if a snapshot has a keep of
+ * them, they stay until it ends. Sequences that hold the value itself leave their frozen leaves to
+ * the keep. Those that only order members are of no use to a snapshot, and are freed at once.
  *
  * Process: all that touch values. Locks: the shard's. Crash: class T. Fails: tx->want.
  */
@@ -13,7 +13,7 @@
 #include "shm/index/shm_delta.h"
 #include "shm/index/shm_seq.h"
 
-#define SAMPLES 8u      /* members that tell what a value takes */
+#define SAMPLES 8u      /* members from which a value's size is estimated */
 #define INDEX_BYTES 16u /* about what a tree's segments take for each member */
 
 shm_off
@@ -245,7 +245,7 @@ type_root_check(const struct shm_region *r, const struct shm_entry_sh *e, bool w
     if (off < r->header->off_extents || off + n > r->bytes)
         return "a large value's root is out of bounds";
     if (!fn(arg, SHM_REF_BLOCK, off, NULL))
-        return NULL; /* it was told */
+        return NULL; /* fn has reported it */
     struct type_root_sh *root = shm_at(r, off);
     bool ok = fn(arg, SHM_REF_TREE, 0, &root->members);
     for (unsigned i = 0; ok && i < sequences; i++)

@@ -1,6 +1,6 @@
 /* type_row.c - the table of types, and what their rows' functions share (see type_row.h).
  *
- * Process: all that touch values. Locks: the shard's. Crash: nothing of its own. Fails: want of
+ * Process: all that touch values. Locks: the shard's. Crash: nothing of its own. Fails: lack of
  * private memory is returned.
  */
 #include "runtime/value/type_row.h"
@@ -32,7 +32,8 @@ type_row_of(unsigned type)
     return type < SHM_TYPES ? rows[type] : NULL;
 }
 
-/* Apart, so that GET and SET do not pay for further types: only entries without a row come here. */
+/* It is not inlined, so that GET and SET do not pay for further types: only entries without a row
+ * come here. */
 static APART enum type_body
 further_body(const struct shm_entry_sh *e, unsigned encoding)
 {

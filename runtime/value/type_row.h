@@ -1,16 +1,16 @@
-/* type_row.h - what every type of value has: a handle on one value, a row that names and describes
- * the type, and the two ways in which everything generic moves values: out of the region piece by
- * piece (give), and into it (take).
+/* type_row.h - the contract of a value type: the handle on one value, and the type's row of
+ * functions. General code reads values out of the region piece by piece with `give`, and builds
+ * them with `take`.
  *
  *   DUMP, snapshots, digests:   type_row(e)->give(&v, &sink)
  *   RESTORE, loading:           type_row_of(type)->take(&t, piece), then type_build_end(&t)
- *   COPY:                       the row's `copy`, or the one joined to the other
+ *   COPY:                       the row's `copy`, or `give` feeding `take`
  *
  * Pieces are those of format/rdb_value.h, in the same order.
  *
- * What a value is made of is one of a few bodies. Freeing, MEMORY USAGE, snapshots and the region's
- * check ask the body, so a new type writes none of these; its row, its commands and its own check
- * are all it adds.
+ * A value is stored in one of a few forms, its body. Freeing, MEMORY USAGE, snapshots and the
+ * region's check go by the body, so a new type implements none of these. It adds only its row, its
+ * commands and its own check.
  *
  * Locks: the shard's; an INLINE value may be read on a private copy of its entry as well (tx NULL).
  * Changing calls run inside a transaction. Fails: tx->want; the caller aborts.
@@ -23,7 +23,7 @@
 #include "shm/index/shm_table.h"
 #include "runtime/value/type_string.h"
 
-/* ---- a value where it hangs ------------------------------------------------------------------ */
+/* ---- the handle on a value ------------------------------------------------------------------- */
 
 /* The parameters that choose a type's encoding, as they are when the command begins. */
 struct type_limits {
@@ -37,22 +37,22 @@ struct type_limits {
 struct type_at {
     struct shm_region *region;
     struct shm_tx *tx;          /* NULL: for reading */
-    struct shm_entry_sh *entry; /* NULL: no key yet. Kept current */
+    struct shm_entry_sh *entry; /* NULL: the key does not exist yet. Changes keep it current */
     uint16_t shard;
     uint16_t klen; /* bytes that the key takes in its entry (type_string_key_part) */
     uint8_t type;  /* enum shm_type, also while there is no entry */
     bool alone;    /* `save` leaves out the value's links to other keys (DUMP) */
     struct type_limits limits;
     size_t expect; /* hint: bytes to be added next; a new entry gets room for them */
-    /* Builds an entry for the key (expiry as it was) with this encoding and room for vlen bytes of
-     * value, and puts it in the place of `entry`, whose references go over to the new one, or adds
-     * it. Returns it as the new `entry`, its value part undefined. The old block stays readable
-     * until the commit. NULL: tx->want. */
+    /* Builds an entry for the key, with the same expiry, this encoding and room for vlen bytes of
+     * value. The new entry replaces `entry` and takes over its references, or is added. Returns it
+     * as the new `entry`, its value part undefined. The old block stays readable until the commit.
+     * NULL: tx->want. */
     struct shm_entry_sh *(*grow)(struct type_at *v, unsigned encoding, size_t vlen);
-    /* Of a value whose members may expire: from now on the earliest does so at this time in ms, or
-     * none (SHM_ENTRY_NEVER). The sweep goes by it. False: tx->want. */
+    /* For a value whose members may expire: sets the earliest expiry in ms, or SHM_ENTRY_NEVER. The
+     * sweep uses it. False: tx->want. */
     bool (*due)(struct type_at *v, int64_t when_ms);
-    void *arg;      /* of both */
+    void *arg;      /* for `grow` and `due` */
     int64_t now_ms; /* members that expired before this time are not shown; 0: all are */
 };
 
@@ -64,7 +64,7 @@ type_at_open(struct type_at *v, struct shm_region *r, unsigned shard, struct shm
     v->type = e ? (uint8_t)shm_entry_type(e) : SHM_TYPE_STRING;
 }
 
-/* ---- what a value is made of ----------------------------------------------------------------- */
+/* ---- how a value is stored ------------------------------------------------------------------- */
 
 enum type_body {
     TYPE_BODY_NONE = 0, /* there is no such encoding */
@@ -74,22 +74,22 @@ enum type_body {
     TYPE_BODY_CHAIN,    /* a hash's chain of packs (type_hash.h) */
 };
 
-/* A block of its own because tree roots are aligned and an entry's value part is not. Behind it stand
- * the type's sequences (struct shm_seq_sh, as many as the row says). */
+/* A block of its own because tree roots are aligned and an entry's value part is not. The type's
+ * sequences follow it (struct shm_seq_sh, as many as the row says). */
 struct type_root_sh {
     struct shm_tree_sh members; /* T: entries of SHM_TYPE_FIELD; none in lists and streams */
 };
 
-/* ---- out and in ------------------------------------------------------------------------------ */
+/* ---- output and input ------------------------------------------------------------------------ */
 
-/* Where pieces go. They come in the order in which DUMP writes them; strings are whole and good
- * until the call returns. */
+/* The receiver of pieces. They come in the order in which DUMP writes them; strings are whole, and
+ * valid until the call returns. */
 struct type_sink {
     rdb_value_fn *piece; /* false: stop */
     void *arg;
     bool nodes;   /* for a copy: a JSON document comes as its tokens, a series as its frames */
     bool content; /* only what clients can see of a vector set: its members, as fields */
-    struct buf whole[2]; /* own: strings that lie in several blocks are put together here */
+    struct buf whole[2]; /* private: joins strings that lie in several blocks */
 };
 
 /* A value that is being built, under a key that is not there yet (type_build.h). */
@@ -99,16 +99,17 @@ struct type_take {
     bool packed;      /* it comes as a pack, and stays one whatever its elements' length */
     bool timed;       /* of a set: its members may come with expiries */
     unsigned version; /* of a module's value: of its encoding */
-    /* the type's own between one piece and the next; zero at first */
+    /* the type's state between two pieces; zero at first */
     struct buf gathered, table[2]; /* type_build_end frees them */
     uint64_t state[4];
 };
 
-#define TYPE_SAVE_END UINT64_MAX /* the place behind a value's last part */
+#define TYPE_SAVE_END UINT64_MAX /* the place after a value's last part */
 
 /* ---- the rows -------------------------------------------------------------------------------- */
 
-/* What a file has in front of and behind the bytes of a section of a flat value (type_flat.h). */
+/* The numbers that a file has before and after the bytes of a flat value's section
+ * (type_flat.h). */
 enum type_flat_side { TYPE_FLAT_BEFORE, TYPE_FLAT_BEHIND };
 #define TYPE_FLAT_HEAD 64u
 
@@ -123,12 +124,13 @@ struct type_leaf_step {
 };
 
 struct type_ops {
-    const char *name;  /* as TYPE says */
-    bool has_members;  /* large values are members; sequences only tell their order */
+    const char *name;  /* as TYPE replies it */
+    bool has_members;  /* large values consist of members; sequences only order them */
     uint8_t sequences; /* in a root block */
-    /* Of values with members: struct shm_blob_sh behind the root's offset in the entry's value part, in
-     * front of the type's own words there. They only help to find members: deleting drops them at once,
-     * a copy gets them from `rejoin`, and the housekeeper leaves the members where they are. */
+    /* For values with members: the number of struct shm_blob_sh after the root's offset in the
+     * entry's value part, before the type's own words. They only help to find members: deleting
+     * drops them at once, a copy gets them from `rejoin`, and the housekeeper leaves the members
+     * where they are. */
     uint8_t blobs;
     /* Values that Redis keeps in modules (type_module.h): the id in files, and the version that is
      * written; rdb_module_is_loadable has those that are read. id NULL: the type has a form of its own. */
@@ -139,51 +141,52 @@ struct type_ops {
         unsigned (*version)(const struct type_at *v);
     } module;
     struct {
-        const char *shown; /* as OBJECT ENCODING says; several may show the same */
+        const char *shown; /* as OBJECT ENCODING replies it; several may share one */
         uint8_t body;      /* enum type_body */
-        uint8_t lacks;     /* its root block has so many sequences less */
+        uint8_t lacks;     /* its root block has this many sequences less */
         bool in_leaves;    /* despite has_members, they lie in a sequence, by their hashes */
     } encoding[16];
     /* Elements, members, fields, entries; 1 for a string. */
     uint64_t (*length)(const struct type_at *v);
-    /* Gives out all of the value. False: the sink said so, or private memory was short (buf_failed
+    /* Outputs the whole value. False: the sink has stopped, or private memory was short (buf_failed
      * of to->whole). */
     bool (*give)(const struct type_at *v, struct type_sink *to);
-    /* Adds a piece. False: tx->want, or if that is nothing, the piece does not go with what came
-     * before (a member stands twice): the caller takes back what was built. */
+    /* Adds a piece. False: tx->want, or if that is not set, the piece does not fit the earlier ones
+     * (such as a repeated member). The caller undoes what was built. */
     bool (*take)(struct type_take *t, const struct rdb_piece *p);
     /* Writes what `take` or `copy` has kept back in private memory. False: as `take`. May be NULL. */
     bool (*finish)(struct type_take *t);
-    /* Takes all of a value of this type that lies in sequences, leaf by leaf. False: tx->want, or if
-     * that is nothing, private memory was short. NULL: `give` is joined to `take`. */
+    /* Takes all of a value of this type that lies in sequences, leaf by leaf. False: tx->want, or
+     * if that is not set, private memory was short. NULL: `give` feeds `take`. */
     bool (*copy)(struct type_take *t, const struct type_at *from);
     /* Of values of modules: the limit that the value in a file exceeds, as a sentence for users (a
-     * constant). NULL: none, or the value is damaged. The cursor stands behind the id. May be NULL. */
+     * constant). NULL: none, or the value is damaged. The cursor is after the id. May be NULL. */
     const char *(*exceeds)(struct rdb_read *r, unsigned version);
-    /* For values of sequences that may be too large to be taken at once: takes the next part of the
-     * value's RDB form (type_save.h) from *place on, 0 at first, and moves it; TYPE_SAVE_END: that was
-     * all. Steps of some 2 to 16 KiB. NULL: type_save_value takes it whole, from `give`. */
+    /* For values of sequences that may be too large to copy at once: copies the next part of the
+     * value's RDB form (type_save.h) from *place on, which is 0 at first. It advances *place, to
+     * TYPE_SAVE_END after the last part. A step has some 2 to 16 KiB. NULL: type_save_value takes
+     * it whole, from `give`. */
     void (*save)(const struct type_at *v, uint64_t *place, struct buf *raw);
-    /* Of values that are `in_leaves`: gives out the members of the step's range that only one of its
-     * leaves has. It lowers step->to if they are long. False: `give` said so, or a leaf is of
+    /* Of values that are `in_leaves`: outputs the members of the step's range that only one of its
+     * leaves has. It lowers step->to if they are long. False: `give` has stopped, or a leaf is of
      * another type. */
     bool (*save_leaves)(struct type_leaf_step *step);
-    /* Of values of modules that have members: gives out what a file has in front of `count` members, and
-     * for one of them. v->entry is a snapshot's: own words are as they were at the cut, members are not
-     * to be looked up. */
+    /* For module values with members: output what a file has before `count` members, and for one
+     * member. v->entry is a snapshot's: the type's own words are as they were at its point, and
+     * members must not be looked up. */
     bool (*begin)(const struct type_at *v, uint64_t count, struct type_sink *to);
     bool (*member)(
         const struct type_at *v, const struct shm_entry_sh *member, struct type_sink *to);
-    /* Makes `blobs` anew, for members that were copied. False: tx->want. */
+    /* Rebuilds `blobs` for members that were copied. False: tx->want. */
     bool (*rejoin)(struct type_at *v);
-    /* Of flat values: gives out the numbers that a file has on this side of the section's bytes; *n is
-     * how many bytes there are, 0: no string. */
+    /* Of flat values: outputs the numbers that a file has on this side of the section's bytes; *n
+     * is how many bytes there are, 0: no string. */
     bool (*section)(const char head[TYPE_FLAT_HEAD], enum type_flat_side side, struct type_sink *to,
         uint64_t *n);
-    /* Of flat values without sections: gives out the value, whose bytes these are. */
+    /* Of flat values without sections: outputs the value, whose bytes these are. */
     bool (*parts)(const char *bytes, size_t n, struct type_sink *to);
-    /* What the bodies cannot know of the value part: NULL or what is wrong (a string constant).
-     * Follows no offsets. May be NULL. */
+    /* Checks what the body's check cannot know of the value part, without following offsets.
+     * Returns what is wrong (a string constant), or NULL. May be NULL. */
     const char *(*check)(const struct shm_entry_sh *e);
     /* The same for what its sequences must have in common. The region's check calls it once it has
      * found each of them sound. May be NULL. */
@@ -204,7 +207,7 @@ type_row(const struct shm_entry_sh *e)
 }
 /* The body of an entry's value. */
 enum type_body type_body(const struct shm_entry_sh *e);
-/* Does it lie as a string does: a string, a field, a flat value (type_flat.h)? */
+/* Is it stored like a string: a string, a field, or a flat value (type_flat.h)? */
 bool type_is_flat(const struct shm_entry_sh *e);
 /* The root block of a value whose body is TYPE_BODY_ROOT, and its first sequence. */
 static inline struct type_root_sh *
@@ -251,12 +254,13 @@ type_root_sequences(const struct type_root_sh *root)
 /* ---- for the rows' functions ----------------------------------------------------------------- */
 
 /* Sets a piece's name or value (s, which is p->name or p->value) to a string of the region; `which`
- * is 0 or 1, the place of to->whole that it may use. False: private memory. */
+ * is 0 or 1, the place of to->whole that it may use. False: no private memory. */
 bool type_sink_string(
     struct type_sink *to, unsigned which, struct rdb_string *s, const struct string_view *v);
 void type_sink_free(struct type_sink *to);
-/* At a collection's first piece: sets limits.entries and limits.value so that it takes the encoding
- * that Redis gives a value of this count and form. entries is 0 where it is to be large at once. */
+/* Call it at a collection's first piece. It sets limits.entries and limits.value so that the value
+ * gets the encoding that Redis gives one of this count and form; entries becomes 0 if it is to be
+ * large at once. */
 void type_take_limits(struct type_take *t);
 
 #endif

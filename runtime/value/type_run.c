@@ -1,7 +1,7 @@
-/* type_run.c - changing a run of elements in an entry (contract in type_run.h).
+/* type_run.c - see type_run.h.
  *
- * Where the entry's block has room the run is edited in place: what is behind the change moves, and is
- * noted. Else a larger entry takes the key's place, with some room for what comes next.
+ * If the entry's block has room, the run is edited in place: the bytes after the change get an undo
+ * record, and move. Else a larger entry replaces the old one, with some room for what comes next.
  *
  * Process: workers, loaders. Locks: the shard's. Crash: class T. Fails: tx->want.
  */
@@ -26,7 +26,7 @@ size_of(const struct type_element *e, unsigned n)
     return size;
 }
 
-/* What a new entry should have room for, after `added` bytes have come. */
+/* Returns the room that a new entry should have, after the run has grown by `added` bytes. */
 static size_t
 room_for(const struct type_at *v, size_t used, size_t added)
 {
@@ -48,7 +48,7 @@ type_run_expect(struct type_at *v, const char *bytes, size_t n)
 }
 
 static bool
-edit_anew(struct type_at *v, unsigned encoding, uint32_t count, size_t at, size_t old,
+edit_into_new_entry(struct type_at *v, unsigned encoding, uint32_t count, size_t at, size_t old,
     const struct type_element *e, unsigned n)
 {
     const struct shm_entry_sh *before = v->entry; /* stays readable */
@@ -57,7 +57,8 @@ edit_anew(struct type_at *v, unsigned encoding, uint32_t count, size_t at, size_
     if (!v->grow(v, encoding, TYPE_RUN_HEAD + room_for(v, now, size_of(e, n))))
         return false;
     v->expect = 0;
-    memcpy(shm_entry_value(v->entry), &count, sizeof count); /* a fresh block: no notes */
+    /* a fresh block needs no undo records */
+    memcpy(shm_entry_value(v->entry), &count, sizeof count);
     type_elements_compose(type_run_bytes(v->entry), run, used, at, old, e, n);
     return type_entry_set_shape(v->tx, v->entry, encoding, TYPE_RUN_HEAD + now);
 }
@@ -70,7 +71,7 @@ type_run_edit(struct type_at *v, unsigned encoding, uint32_t count, size_t at, s
     size_t used = entry ? type_run_used(entry) : 0, now = used - old + size_of(e, n);
     xassert(now <= type_run_limit(v) && at + old <= used);
     if (!entry || !type_entry_fits(v->region, entry, TYPE_RUN_HEAD + now))
-        return edit_anew(v, encoding, count, at, old, e, n);
+        return edit_into_new_entry(v, encoding, count, at, old, e, n);
     if (v->expect && now > used)
         v->expect -= now - used < v->expect ? now - used : v->expect;
     size_t changed = now == used ? old : used - at;

@@ -1,10 +1,10 @@
-/* type_run.h - a run of elements (type_elements.h) in a key's entry: the small form of lists, sets and
- * sorted sets.
+/* type_run.h - stores a run of elements (type_elements.h) inside a key's entry: the small form of
+ * lists, sets and sorted sets.
  *
  *   value part:  u32 count | elements
  *
- * What is counted is the type's: its elements, or its pairs. A value that would pass
- * type_run_limit gets its large form instead.
+ * The type decides whether it counts elements or pairs. A value that would exceed type_run_limit
+ * gets its large form instead.
  *
  * Locks: the shard's; reading works on a private copy of the entry as well. Changes run in a
  * transaction. Fails: false with tx->want.
@@ -39,16 +39,16 @@ type_run_used(const struct shm_entry_sh *e)
  * its large form takes nearly twice as much; so its run may not fit under a longer key. */
 size_t type_run_limit(const struct type_at *v);
 
-/* Puts n elements in the place of `old` bytes at `at`; the run counts `count` then. There may be no
- * entry yet (at and old 0). The elements' strings lie elsewhere. */
+/* Replaces `old` bytes at `at` by n elements, and sets the run's count to `count`. There may be no
+ * entry yet (at and old 0). The elements' strings must not lie in the run. */
 bool type_run_edit(struct type_at *v, unsigned encoding, uint32_t count, size_t at, size_t old,
     const struct type_element *e, unsigned n);
 
-/* For the region's check: whole elements in their one form, `each` of them for every one counted. NULL
- * or what is wrong. */
+/* For the region's check: the run must have whole, canonical elements, `each` for every one
+ * counted. Returns what is wrong, or NULL. */
 const char *type_run_check(const struct shm_entry_sh *e, unsigned each);
 
-/* The command will add this string after its first element: the next new entry
+/* Announces a string that the command will add after its first element, so that the next new entry
  * gets room for it. Else the value would take a block of each smaller size, until the commit. */
 void type_run_expect(struct type_at *v, const char *bytes, size_t n);
 

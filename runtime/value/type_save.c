@@ -1,8 +1,8 @@
-/* type_save.c - from pieces to RDB's forms (see type_save.h).
+/* type_save.c - turns a value's pieces into RDB's forms (see type_save.h).
  *
- * Each form is a row: what comes before the pieces, what a piece becomes, what comes behind them.
+ * Each form is a row: what comes before the pieces, what a piece becomes, what comes after them.
  *
- * Process: any. Locks: taking needs the value's. Fails: see the header.
+ * Process: any. Locks: copying needs the value's. Fails: see the header.
  */
 #include "runtime/value/type_save.h"
 
@@ -21,7 +21,7 @@
 
 enum part_kind { PART_BYTES, PART_STRING, PART_LENGTH };
 
-/* In front of its bytes; a length has none, and n is its value. */
+/* The head of a part, before its bytes. A length has no bytes, and n is its value. */
 struct part {
     uint64_t n : 62, kind : 2;
 };
@@ -153,7 +153,7 @@ type_save_write_watched(struct buf *out, const char *parts, size_t n, enum rdb_c
         memcpy(&p, at, sizeof p);
         at += sizeof p;
         if (p.kind != PART_LENGTH && p.n > (size_t)(parts + n - at)) {
-            out->failed = true; /* the taker had memory for its head, but not for its bytes */
+            out->failed = true; /* the copy had memory for its head, but not for its bytes */
             return;
         }
         if (p.kind == PART_LENGTH)
@@ -167,7 +167,7 @@ type_save_write_watched(struct buf *out, const char *parts, size_t n, enum rdb_c
 
 /* ---- forms ----------------------------------------------------------------------------------- */
 
-/* A value on its way. */
+/* The state while one value is copied. */
 struct saver {
     const struct shm_region *region; /* for reports of progress */
     struct buf *raw;
@@ -180,13 +180,13 @@ struct saver {
 };
 
 static void
-put(struct saver *s, const struct rdb_string *string)
+save_piece_string(struct saver *s, const struct rdb_string *string)
 {
     type_save_string_watched(s->raw, rdb_string_bytes(string), string->len, s->region);
 }
 
 static void
-pack(struct saver *s, const char *bytes, size_t n)
+pack_element(struct saver *s, const char *bytes, size_t n)
 {
     if (s->in_pack++ == 0)
         rdb_listpack_begin(&s->pack);
@@ -208,15 +208,15 @@ end_pack(struct saver *s)
 static bool
 put_value(void *arg, const struct rdb_piece *p)
 {
-    put(arg, &p->value);
+    save_piece_string(arg, &p->value);
     return true;
 }
 
 static bool
 put_field(void *arg, const struct rdb_piece *p)
 {
-    put(arg, &p->name);
-    put(arg, &p->value);
+    save_piece_string(arg, &p->name);
+    save_piece_string(arg, &p->value);
     return true;
 }
 
@@ -224,7 +224,7 @@ static bool
 put_scored(void *arg, const struct rdb_piece *p)
 {
     struct saver *s = arg;
-    put(s, &p->value);
+    save_piece_string(s, &p->value);
     type_save_bytes(s->raw, &p->score, sizeof p->score);
     return true;
 }
@@ -232,8 +232,8 @@ put_scored(void *arg, const struct rdb_piece *p)
 static bool
 pack_field(void *arg, const struct rdb_piece *p)
 {
-    pack(arg, rdb_string_bytes(&p->name), p->name.len);
-    pack(arg, rdb_string_bytes(&p->value), p->value.len);
+    pack_element(arg, rdb_string_bytes(&p->name), p->name.len);
+    pack_element(arg, rdb_string_bytes(&p->value), p->value.len);
     return true;
 }
 
@@ -241,8 +241,8 @@ static bool
 pack_scored(void *arg, const struct rdb_piece *p)
 {
     char score[REAL_CHARS];
-    pack(arg, rdb_string_bytes(&p->value), p->value.len);
-    pack(arg, score, real_write_packed(p->score, score));
+    pack_element(arg, rdb_string_bytes(&p->value), p->value.len);
+    pack_element(arg, score, real_write_packed(p->score, score));
     return true;
 }
 
@@ -330,7 +330,7 @@ add_element(void *arg, const struct rdb_piece *p)
     struct saver *s = arg;
     if (s->in_pack > 0 && !node_has_room(s, p->value.len))
         end_node(s);
-    pack(s, rdb_string_bytes(&p->value), p->value.len);
+    pack_element(s, rdb_string_bytes(&p->value), p->value.len);
     return true;
 }
 
@@ -366,7 +366,7 @@ type_save_timed_head(struct buf *raw, unsigned form, int64_t due_ms)
         type_save_bytes(raw, &least_ms, sizeof least_ms);
 }
 
-/* How much later than the earliest it is, and 1; 0: it does not expire. */
+/* It writes the expiry's distance from the earliest one, plus 1; 0: the field does not expire. */
 void
 type_save_timed_before(struct buf *raw, unsigned form, int64_t due_ms, int64_t expiry_ms)
 {
@@ -403,7 +403,7 @@ put_timed_member(void *arg, const struct rdb_piece *p)
 /* ---- the table ---- */
 
 static const struct {
-    bool counted; /* the number of pieces stands in front */
+    bool counted; /* the number of pieces comes first */
     rdb_value_fn *piece;
     void (*end)(struct saver *s);
 } forms[RDB_FORMS] = {
@@ -426,7 +426,7 @@ type_save_form(const struct shm_entry_sh *e, bool in_parts, enum rdb_dialect dia
 {
     static const struct {
         uint8_t parts, whole, packed;
-        const char *shown; /* as OBJECT ENCODING says of the packed ones; NULL: there are none */
+        const char *shown; /* the OBJECT ENCODING of the packed form; NULL: none */
     } of[SHM_TYPES] = {
         [SHM_TYPE_STRING] = {RDB_FORM_STRING, RDB_FORM_STRING, 0, NULL},
         [SHM_TYPE_LIST] = {RDB_FORM_LIST, RDB_FORM_LIST_QUICKLIST_2, 0, NULL},

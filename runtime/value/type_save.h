@@ -1,14 +1,15 @@
-/* type_save.h - values as RDB writes them: taken under the shard's lock, written when nobody waits for it any more.
+/* type_save.h - writes values in RDB form, in two steps: it copies them under the shard's lock, and
+ * renders them without it.
  *
  *     type_save_value(&raw, &v);                             under the lock: copies
  *     type_save_write(&out, raw.data, raw.len, compress);    without: renders and compresses
  *
- * What was taken is a buffer of parts: bytes that stand in the image as they are, and strings, which may get shorter. A value
- * that is too large to be taken at once comes by its members (persist/rdb_write.c), or, if it consists of sequences, by its
- * row's save, part by part.
+ * The copy is a buffer of parts: bytes that go into the file as they are, and strings, which may be
+ * compressed. A value that is too large to copy at once is saved member by member
+ * (persist/rdb_write.c), or, if it consists of sequences, part by part with its row's `save`.
  *
- * Form: as redis-server 7.0.15 writes each type and encoding (RDB 10); hashes whose fields expire as Redis 7.4 or Valkey 9, by
- * the dialect. Process: any. Fails: want of private memory is the
+ * Form: as redis-server 7.0.15 writes each type and encoding (RDB 10); hashes whose fields expire
+ * as Redis 7.4 or Valkey 9, by the dialect. Process: any. Fails: lack of private memory sets the
  * buffer's sticky flag.
  */
 #ifndef KVSTASH_TYPES_TYPE_SAVE_H
@@ -18,20 +19,23 @@
 #include "lib/format/rdb_out.h"
 #include "runtime/value/type_row.h"
 
-/* The form of a value (enum rdb_form; rdb_form_byte is what a file has). in_parts: it does not come at once, so not as a pack. */
+/* Returns the form of a value (enum rdb_form; rdb_form_byte is what a file has). in_parts: it is
+ * saved in steps, so not as a pack. */
 unsigned type_save_form(const struct shm_entry_sh *e, bool in_parts, enum rdb_dialect dialect);
-/* All of a value, without its type byte. */
+/* Copies a whole value, without its type byte. */
 void type_save_value(struct buf *raw, const struct type_at *v, enum rdb_dialect dialect);
-/* What the forms of hashes whose fields expire have besides names and values: in front of the number of fields; in front of a
- * field; behind it. `due_ms`: shm_entry_due of the hash's entry. Other forms have nothing there. */
+/* Write what the forms of hashes with expiring fields have besides names and values: before the
+ * number of fields; before a field; after it. `due_ms`: shm_entry_due of the hash's entry. Other
+ * forms have nothing there. */
 void type_save_timed_head(struct buf *raw, unsigned form, int64_t due_ms);
 void type_save_timed_before(struct buf *raw, unsigned form, int64_t due_ms, int64_t expiry_ms);
 void type_save_timed_behind(struct buf *raw, unsigned form, int64_t expiry_ms);
 
-/* The next part of a value of sequences, from *place on, 0 at first; moves it to TYPE_SAVE_END with the last one. */
+/* Copies the next part of a value of sequences, from *place on, which is 0 at first. After the last
+ * part *place is TYPE_SAVE_END. */
 void type_save_part(struct buf *raw, const struct type_at *v, uint64_t *place);
 
-/* ---- parts, for who takes them ---- */
+/* ---- adding parts ---------------------------------------------------------------------------- */
 
 void type_save_bytes(struct buf *raw, const void *bytes, size_t n);
 void type_save_string(struct buf *raw, const char *bytes, size_t n);

@@ -12,7 +12,7 @@
 
 #define LEAST_BYTES (4 * SHM_SPAN_BYTES) /* a smaller value seldom has a span for itself */
 #define MOST_COPIES (1u << 20)           /* their notes fill a fifth of the longest journal */
-#define SAMPLES 8u                       /* members that tell how large a value is */
+#define SAMPLES 8u                       /* members from which a value's size is estimated */
 #define SEGMENT_SLOTS (SHM_SEGMENT_BUCKETS_MAX * SHM_BUCKET_SLOTS)
 #define WALKED_BYTES 128u /* of a value; a walk over them takes as long as the copy of one block */
 #define MOST_LISTS 3u
@@ -21,7 +21,7 @@
 /* ---- blocks ---- */
 
 static void
-visit(struct type_transfer *t, const struct shm_transfer_copy *c)
+count_or_list(struct type_transfer *t, const struct shm_transfer_copy *c)
 {
     if (t->lists && shm_transfer_must_copy(&t->blocks, c->block))
         shm_transfer_list(&t->blocks, c);
@@ -34,7 +34,7 @@ visit(struct type_transfer *t, const struct shm_transfer_copy *c)
 static void
 visit_block(struct type_transfer *t, shm_off block, void *ref)
 {
-    visit(t, &(struct shm_transfer_copy){.block = block, .ref = ref});
+    count_or_list(t, &(struct shm_transfer_copy){.block = block, .ref = ref});
 }
 
 static void *
@@ -182,7 +182,7 @@ walk_tree(struct type_transfer *t, uint64_t *word, unsigned repeats, bool with_m
     } else if (with_members) {
         walk_segment(t, block_at(t, c.block));
     }
-    visit(t, &c);
+    count_or_list(t, &c);
 }
 
 /* ---- sequences ---- */

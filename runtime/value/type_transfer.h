@@ -1,4 +1,4 @@
-/* type_transfer.h - takes a large value to another shard without a copy of it (shm_transfer.h).
+/* type_transfer.h - moves a large value to another shard without copying it (shm_transfer.h).
  *
  * Planning reads every reference of the value, but allocates and changes nothing. There is no plan,
  * and the caller copies the value as a whole, if
@@ -7,9 +7,8 @@
  *   - a snapshot has a keep of it, because keeps belong to the shard;
  *   - it has blocks that cannot move: the members of a vector set, the names of a stream's groups.
  *
- * Process: workers, replicator, loaders. Locks: the value's shard, which a long command may give to
- * others while it plans (long_read.h); both shards to apply. Crash: the transaction's. Fails:
- * tx->want.
+ * Process: workers, replicator, loaders. Locks: the value's shard, which a long command may release
+ * while it plans (long_read.h); both shards to apply. Crash: the transaction's. Fails: tx->want.
  */
 #ifndef KVSTASH_TYPES_TYPE_TRANSFER_H
 #define KVSTASH_TYPES_TYPE_TRANSFER_H
@@ -34,13 +33,13 @@ struct type_transfer {
  * False: there is no plan. */
 bool type_transfer_plan(struct type_transfer *t, struct shm_region *r, unsigned shard,
     struct shm_entry_sh *e, uint64_t most_work);
-/* Does a snapshot share the value's blocks? Then no plan holds. */
+/* Does a snapshot share the value's blocks? Then no plan is valid. */
 bool type_transfer_is_kept(const struct shm_region *r, const struct shm_entry_sh *e);
-/* Brings a plan up to date after others have had the shard. False: there is none any more. */
+/* Updates a plan after the shard was released. False: there is no plan any more. */
 bool type_transfer_renew(struct type_transfer *t);
-/* Makes all blocks of the value those of the shard `to`. The entry stays in its own shard, and
- * refers to them: the caller gives its value part to an entry in `to`, and frees it as a shell, in
- * the same transaction. False: tx->want. */
+/* Assigns all blocks of the value to the shard `to`. The entry stays in its own shard, and refers
+ * to them: the caller gives its value part to an entry in `to`, and frees it as a shell, in the
+ * same transaction. False: tx->want. */
 bool type_transfer_apply(const struct type_transfer *t, struct shm_tx *tx, unsigned to);
 /* Frees the plan, if there is one. */
 void type_transfer_close(struct type_transfer *t);
