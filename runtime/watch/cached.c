@@ -1,7 +1,7 @@
 /* cached.c - the table of keys that clients have read (see cached.h).
  *
- * Clients that are gone, or track no more, are found out when the key changes, as in Redis: to end
- * costs nothing.
+ * As in Redis, a client that has gone or no longer tracks is noticed only when the key changes. So
+ * it costs nothing to stop tracking.
  */
 #include "runtime/watch/cached.h"
 
@@ -46,7 +46,7 @@ cached_find(const struct engine *e, const char *key, size_t len)
 }
 
 static struct cached_key *
-make(struct engine *e, const char *key, size_t len)
+add_cached_key(struct engine *e, const char *key, size_t len)
 {
     struct cached_key *k = calloc(1, sizeof *k + len);
     if (!k)
@@ -61,7 +61,7 @@ make(struct engine *e, const char *key, size_t len)
     return k;
 }
 
-/* Of one that is in no table any more. */
+/* The key must not be in a table any more. */
 static void
 free_key(struct engine *e, struct cached_key *k)
 {
@@ -77,7 +77,7 @@ free_key(struct engine *e, struct cached_key *k)
 
 /* ---- clients of a key ------------------------------------------------------------------------ */
 
-/* Room for one more. False: no private memory. */
+/* Makes room for one more id. False: no private memory. */
 static bool
 make_room(struct cached_key *k)
 {
@@ -174,7 +174,7 @@ note_key(struct engine *e, const struct resp_arg *key, uint64_t client)
     const struct cached *t = e->cached;
     struct cached_key *k = cached_find(e, key->data, key->len);
     if (!k)
-        k = make(e, key->data, key->len);
+        k = add_cached_key(e, key->data, key->len);
     if (!k)
         return false;
     cached_settle(e, k, t->heard + 1);
@@ -186,7 +186,7 @@ note_key(struct engine *e, const struct resp_arg *key, uint64_t client)
     return true;
 }
 
-/* The keys that c has found are read by the session. */
+/* Notes that the session reads c's keys. */
 static void
 note_keys(const struct cmd *c, struct session *s)
 {

@@ -1,4 +1,4 @@
-/* hangup.c - the ends of waiting clients' connections, asked of the kernel (see hangup.h). */
+/* hangup.c - see hangup.h. */
 #include "runtime/watch/hangup.h"
 
 #include <errno.h>
@@ -15,7 +15,7 @@ hangup_watch(const struct engine *e, int fd, uint64_t wait)
     int set = e->hangups[e->slot];
     if (epoll_ctl(set, EPOLL_CTL_MOD, fd, &event) != 0 && errno == ENOENT)
         epoll_ctl(set, EPOLL_CTL_ADD, fd,
-            &event); /* without kernel memory the client is taken for being there */
+            &event); /* if the kernel lacks memory, the client counts as connected */
 }
 
 void

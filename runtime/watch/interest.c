@@ -1,4 +1,4 @@
-/* interest.c - bits of workers, and messages to those that have theirs set (see interest.h). */
+/* interest.c - see interest.h. */
 #include "runtime/watch/interest.h"
 
 #include "runtime/server/control.h"
@@ -42,7 +42,7 @@ row_of(uint64_t hash, unsigned probe)
 }
 
 static struct bits
-cell(const struct engine *e, unsigned row, unsigned slot)
+matrix_cell(const struct engine *e, unsigned row, unsigned slot)
 {
     const unsigned piece = row % e->control->workers;
     return (struct bits){part_of_worker(e->control, PART_interest, piece), row - piece + slot};
@@ -76,7 +76,7 @@ interest_count(struct engine *e, uint8_t *counts, const char *key, size_t klen, 
         if (counts[row] == UINT8_MAX)
             continue; /* the count has overflowed, so the bit stays */
         if (adds ? counts[row]++ == 0 : --counts[row] == 0)
-            set_bit(cell(e, row, e->slot), adds);
+            set_bit(matrix_cell(e, row, e->slot), adds);
     }
 }
 
@@ -97,7 +97,7 @@ clear_column(const struct engine *e)
 {
     const unsigned workers = e->control->workers;
     for (unsigned piece = 0; piece < workers; piece++) {
-        struct bits b = cell(e, piece, e->slot);
+        struct bits b = matrix_cell(e, piece, e->slot);
         for (unsigned row = piece; row < INTEREST_ROWS; row += workers, b.at += workers)
             if (atomic_load(&b.words[b.at / BITS]) >> b.at % BITS & 1)
                 set_bit(b, false);
@@ -125,17 +125,17 @@ interest_inherit(struct engine *e)
 
 /* Which of the 64 workers of this word may track the key? */
 static uint64_t
-trackers(const struct engine *e, unsigned word, uint64_t hash)
+tracking_workers(const struct engine *e, unsigned word, uint64_t hash)
 {
     uint64_t bits = atomic_load(&interest(e)->tracking.word[word]);
     for (unsigned probe = 0; probe < PROBES && bits; probe++)
-        bits &= load_64(cell(e, row_of(hash, probe), word * BITS));
+        bits &= load_64(matrix_cell(e, row_of(hash, probe), word * BITS));
     return bits | atomic_load(&interest(e)->broadcast.word[word]);
 }
 
 static void
-send(struct engine *e, const uint64_t bits[WORDS], const struct mail_changed *head, const char *key,
-    size_t klen)
+send_invalidation(struct engine *e, const uint64_t bits[WORDS], const struct mail_changed *head,
+    const char *key, size_t klen)
 {
     struct shm_mail_address to[SHM_SLOTS_MAX];
     struct buf *b = &e->event_channel;
@@ -160,13 +160,13 @@ interest_tell(struct engine *e, unsigned db, const char *key, size_t klen, uint6
 {
     struct mail_changed head = {.client = client, .db_plus_1 = db + 1, .one = 1, .slot = e->slot};
     const uint64_t hash = shm_table_field_position(e->region, key, klen);
-    atomic_thread_fence(memory_order_seq_cst); /* the change, then the look */
-    const uint64_t bits[WORDS] = {trackers(e, 0, hash), trackers(e, 1, hash)};
+    atomic_thread_fence(memory_order_seq_cst); /* orders the change before the read of the bits */
+    const uint64_t bits[WORDS] = {tracking_workers(e, 0, hash), tracking_workers(e, 1, hash)};
     if (!(bits[0] | bits[1]))
         return;
     if (client != 0 && e->cached)
         head.one += ++e->cached->changes;
-    send(e, bits, &head, key, klen);
+    send_invalidation(e, bits, &head, key, klen);
 }
 
 void
@@ -177,5 +177,5 @@ interest_tell_all(struct engine *e, uint64_t client)
     const _Atomic uint64_t *word = interest(e)->tracking.word;
     const uint64_t bits[WORDS] = {atomic_load(&word[0]), atomic_load(&word[1])};
     if (bits[0] | bits[1])
-        send(e, bits, &head, "", 0);
+        send_invalidation(e, bits, &head, "", 0);
 }

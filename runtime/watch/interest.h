@@ -1,20 +1,23 @@
-/* interest.h - which workers have clients that may hold a key in a cache of their own.
+/* interest.h - tells a writer which workers have clients that may have cached a key (CLIENT
+ * TRACKING).
  *
  * Each worker has a Bloom filter of the names that its clients track (cached.h). The filters are
  * the columns of one bit matrix, so a writer asks all of them with a few loads. A worker adds a key
- * before it reads it; a writer looks after its change, and writes to the workers that may have the
- * key, in the same transaction. A false positive costs a message; no change is missed:
+ * before it reads it. A writer checks the filters after its change, and sends a message to the
+ * workers that may have the key, in the same transaction. A false positive costs a message; no
+ * change is missed:
  *
- *     worker    sets its bit   in one order    reads the key, from its shard's sequence (shm_read.c) or lock on
- *     writer    changes it     full fence      looks at the bits
+ *     worker    sets its bit      then, in total order, reads the shard's sequence (shm_read.c) or
+ *               lock, and the key
+ *     writer    changes the key   then, after a full fence, reads the bits
  *
  * A worker counts its keys for each row in private memory, and clears its bit with the last one.
  *
- * While no client tracks, a change costs one look at a private word (events.h). Who begins to track
- * waits till every process has looked at the shared one since.
+ * While no client tracks, a change costs one load of a private word (events.h). A client that
+ * begins to track waits until every process has read the shared word again.
  *
- * Process: workers; the housekeeper writes. Locks: none. Crash: an heir takes its predecessor's bits
- * back.
+ * Process: workers; the housekeeper writes. Locks: none. Crash: a successor clears its
+ * predecessor's bits.
  */
 #ifndef KVSTASH_EXEC_INTEREST_H
 #define KVSTASH_EXEC_INTEREST_H
@@ -35,9 +38,8 @@ struct interest_workers_sh {
 
 /* In the control page. C: each bit is its worker's. */
 struct interest_sh {
-    struct interest_workers_sh tracking; /* workers that have clients which track, */
-    struct interest_workers_sh
-        broadcast; /* and of these, some that hear of all keys with a prefix */
+    struct interest_workers_sh tracking;  /* workers that have clients which track */
+    struct interest_workers_sh broadcast; /* those of them with clients in BCAST mode */
 };
 static inline struct interest_sh *
 interest_shared(const struct control_sh *c)
@@ -64,18 +66,18 @@ bool interest_open(const struct engine *e);
 /* Adds a key to this worker's filter, or removes one that was added. counts: the worker's
  * INTEREST_ROWS bytes, zero at first. */
 void interest_count(struct engine *e, uint8_t *counts, const char *key, size_t klen, bool adds);
-/* Sets or takes back this worker's bit; a key is read behind that. */
+/* Sets or clears this worker's bit. Read keys only after that. */
 void interest_set(struct engine *e, struct interest_workers_sh *workers, bool on);
 /* Does this slot's bit say that it has clients which track? */
 bool interest_is_told(const struct engine *e);
-/* Takes back this slot's broadcast bit. False: it had no clients that tracked. */
+/* Clears this slot's broadcast bit. False: it had no clients that tracked. */
 bool interest_inherit(struct engine *e);
 
-/* ---- who changes keys, in the transaction ---- */
+/* ---- writers, in the transaction ------------------------------------------------------------- */
 
-/* This key was changed, by a client (0: by none). */
+/* Sends the invalidation for a key that `client` has changed (0: no client). */
 void interest_tell(struct engine *e, unsigned db, const char *key, size_t klen, uint64_t client);
-/* All keys of a database or of all were. */
+/* The same for a flush of one or all databases. */
 void interest_tell_all(struct engine *e, uint64_t client);
 
 #endif

@@ -12,8 +12,8 @@ struct ready_entry {
     struct hashed_node node;
     struct ready_key key;
     struct ready_entry *next, *next_ungrouped;
-    const struct shm_observer_sh *grouped; /* the last one so far, */
-    size_t waits;                          /* and how many waits those were */
+    const struct shm_observer_sh *grouped; /* the last observer that was grouped */
+    size_t waits;                          /* the number of grouped waits */
     bool is_queued;
 };
 

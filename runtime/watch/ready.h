@@ -1,5 +1,5 @@
-/* ready.h - the keys at which a transaction serves waiting clients, and each client's waits among
- * them.
+/* ready.h - queues the keys at which a transaction serves blocked clients, and groups their waits
+ * by client.
  *
  * Keys stand in a queue, each at most once at a time. A client may wait for many of them. One pass
  * over the keys' observers groups these by client, so nobody searches the keys for each client.
@@ -17,7 +17,7 @@
 struct ready_key {
     uint64_t position;
     unsigned shard, db;
-    uint64_t wait; /* of this worker, which alone is served; 0: all are */
+    uint64_t wait; /* serve only this wait of this worker; 0: serve all */
 };
 
 struct ready_client {

@@ -30,7 +30,7 @@ serve_may_gain(const char *event)
 }
 
 static void
-note(struct engine *e, const struct ready_key *k)
+add_ready_key(struct engine *e, const struct ready_key *k)
 {
     struct exec_state *x = &e->exec;
     for (unsigned i = x->ready_count; i > 0 && i + LOOKED_BACK > x->ready_count; i--)
@@ -53,13 +53,14 @@ note(struct engine *e, const struct ready_key *k)
 void
 serve_note(struct engine *e, unsigned shard, unsigned db, uint64_t position)
 {
-    note(e, &(struct ready_key){.position = position, .shard = shard, .db = db});
+    add_ready_key(e, &(struct ready_key){.position = position, .shard = shard, .db = db});
 }
 
 void
 serve_note_look(struct engine *e, unsigned shard, unsigned db, uint64_t position, uint64_t wait)
 {
-    note(e, &(struct ready_key){.position = position, .shard = shard, .db = db, .wait = wait});
+    add_ready_key(
+        e, &(struct ready_key){.position = position, .shard = shard, .db = db, .wait = wait});
 }
 
 void
@@ -85,7 +86,7 @@ serve_note_all(struct engine *e, unsigned shard, unsigned db)
 
 /* NO_TYPE: no such key. */
 static unsigned
-type_of(struct cmd *c, const struct ready_key *k)
+type_of_key(struct cmd *c, const struct ready_key *k)
 {
     unsigned type;
     bool there = keyspace_at(c, k->shard, k->db, k->position, &type) == KEYSPACE_THERE;
@@ -99,13 +100,13 @@ struct serving {
     /* The last XREADGROUP that has found nothing at the present key. Hundreds of consumers may wait
      * for a group, and each new entry would run the commands of all. */
     struct wait_words in_vain;
-    bool is_asked[SHM_SLOTS_MAX]; /* the kernel has told which clients of this worker have left */
+    bool is_asked[SHM_SLOTS_MAX]; /* hangup_look has run for this worker */
 };
 
 /* Takes the shards of its keys. False: the whole transaction runs again with them.
  *
  * A late shard needs a current clock (exec_tx.h). The outer command has ended, so its clock may
- * move on. Else a long transaction would run again for the destination of each BLMOVE. */
+ * advance. Else a long transaction would run again for the destination of each BLMOVE. */
 static bool
 reach_keys(struct cmd *outer, struct cmd *c)
 {
@@ -119,9 +120,10 @@ reach_keys(struct cmd *outer, struct cmd *c)
     return all;
 }
 
-/* Runs the client's command. False: it has found nothing either, or all is undone (tx->want). */
+/* Runs the client's command. False: it has found nothing again, or the transaction has failed
+ * (tx->want). */
 static bool
-run(struct cmd *outer, const struct shm_observer_sh *o, const struct wait_words *w,
+run_blocked_command(struct cmd *outer, const struct shm_observer_sh *o, const struct wait_words *w,
     struct resp_out *out, uint32_t *popped)
 {
     struct session client = {
@@ -153,8 +155,8 @@ run(struct cmd *outer, const struct shm_observer_sh *o, const struct wait_words 
     return !c.found_nothing && c.tx->want == SHM_WANT_NOTHING;
 }
 
-/* The same for n waits of one client, unless it is known to be in vain. Several are those of a
- * reader of streams. */
+/* The same for n waits of one client, unless it is known to find nothing. Only a reader of streams
+ * has several. */
 static bool
 run_or_skip(struct serving *s, const struct shm_observer_sh *const *wait, size_t n,
     struct resp_out *out, uint32_t *popped)
@@ -165,7 +167,7 @@ run_or_skip(struct serving *s, const struct shm_observer_sh *const *wait, size_t
     if (!(n > 1 ? wait_words_join_streams(r, wait, n, &w) : wait_words_read(r, wait[0], &w)))
         s->cmd->tx->want = SHM_WANT_HEAP;
     else if (!for_group || !wait_words_ask_the_same(&s->in_vain, &w))
-        served = run(s->cmd, wait[0], &w, out, popped);
+        served = run_blocked_command(s->cmd, wait[0], &w, out, popped);
     if (served || for_group)
         wait_words_free(&s->in_vain);
     if (served || !for_group)
@@ -184,7 +186,7 @@ first_with_key(struct cmd *c, const struct ready_client *client, const struct sh
         const struct ready_key k = {.position = (*p)->position,
             .shard = shm_region_shard(c->engine->region, (*p)->position),
             .db = (*p)->db};
-        if (type_of(c, &k) != NO_TYPE)
+        if (type_of_key(c, &k) != NO_TYPE)
             return *p;
     }
     return o;
@@ -215,15 +217,15 @@ run_whole(
         o = first_with_key(s->cmd, client, o);
         return run_or_skip(s, &o, 1, out, popped);
     }
-    if (client->has_run) /* to serve others adds nothing to its streams */
+    if (client->has_run) /* serving other clients adds nothing to its streams */
         return false;
     client->has_run = true;
     return run_or_skip(s, client->wait, client->waits, out, popped);
 }
 
-/* Before Redis 7.2 a client that waited for a consumer group was told in other words that it has gone. */
+/* Before Redis 7.2, a blocked client got another error text when its consumer group was deleted. */
 static void
-reword(struct resp_out *out)
+reword_nogroup(struct resp_out *out)
 {
     static const char nogroup[] = "-NOGROUP ";
     if (out->buf->len < sizeof nogroup || memcmp(out->buf->data, nogroup, sizeof nogroup - 1) != 0)
@@ -241,7 +243,7 @@ note_gone(struct engine *e, unsigned worker, uint64_t wait)
         *cell = wait_word(wait / WAIT_MOST, WAIT_GONE);
 }
 
-/* Is the client there, and has its worker got nothing else for it yet? Needs CHANNELS. */
+/* Is the client still connected, and not served yet? Needs CHANNELS. */
 static bool
 still_waits(struct serving *s, const struct shm_observer_sh *o)
 {
@@ -259,7 +261,7 @@ still_waits(struct serving *s, const struct shm_observer_sh *o)
     return *cell == waits;
 }
 
-/* False: the client waits on. */
+/* False: the client stays blocked. */
 static bool
 serve_one(struct serving *s, const struct shm_observer_sh *o, unsigned type)
 {
@@ -276,13 +278,13 @@ serve_one(struct serving *s, const struct shm_observer_sh *o, unsigned type)
         return true;
     }
     buf_init(&reply);
-    /* since Redis 7.2 the command runs then, too, and says itself that the stream is gone */
+    /* since Redis 7.2 the command runs then, too, and reports itself that the stream is gone */
     bool rewords = for_group && !redis_is(c->engine, REDIS_7_2), lost = !fits && rewords;
     bool served = lost || run_whole(s, o, &out, &head.popped);
     if (lost)
         resp_out_error(&out, "UNBLOCKED the stream key no longer exists");
     else if (rewords)
-        reword(&out);
+        reword_nogroup(&out);
     head.ns = (uint64_t)(clock_ns() - begun_ns);
     if (buf_failed(&reply))
         c->tx->want = SHM_WANT_HEAP;
@@ -304,14 +306,15 @@ take_noted(struct serving *s)
     return s->cmd->tx->want == SHM_WANT_NOTHING;
 }
 
-/* Clients in the order in which they came, as long as there is something for them. */
+/* Serves the clients in the order in which they blocked, as long as the key has something for
+ * them. */
 static void
 serve_key(struct serving *s, const struct ready_key *k)
 {
     struct cmd *c = s->cmd;
     const struct shm_region *r = c->engine->region;
     struct shm_observer_sh *o = shm_observe_next(r, k->shard, k->db, k->position, NULL), *next;
-    unsigned type = type_of(c, k);
+    unsigned type = type_of_key(c, k);
     bool there = type != NO_TYPE, more = true;
     for (; o && more && c->tx->want == SHM_WANT_NOTHING; o = next) {
         next = shm_observe_next(r, k->shard, k->db, k->position, o);
@@ -324,7 +327,7 @@ serve_key(struct serving *s, const struct ready_key *k)
             if (!serve_one(s, o, type))
                 continue;
             take_noted(s); /* the next client may name a key that BLMOVE has just filled */
-            type = type_of(c, k);
+            type = type_of_key(c, k);
             more = !there || type != NO_TYPE;
         }
         if (c->tx->want == SHM_WANT_NOTHING)
@@ -337,7 +340,7 @@ void
 serve_noted(struct cmd *c)
 {
     struct exec_state *x = &c->engine->exec;
-    struct exec_keys outer = exec_keys_enter(x); /* are c's, who may look at them again */
+    struct exec_keys outer = exec_keys_enter(x); /* c may use its keys again */
     struct serving s = {.cmd = c};
     const struct ready_key *k;
     if (channels_enter(c->engine))

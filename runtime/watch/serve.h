@@ -1,9 +1,10 @@
-/* serve.h - a transaction that changes a key serves the clients that wait for it.
+/* serve.h - serves the clients that are blocked on a key, within the transaction that changes it.
  *
  * Each command notes the keys that it changed and that clients wait for. When all else is done, and
  * before the transaction commits, the waiting clients' commands run in it, the oldest first
- * (clients/waiting.h tells the whole). A command notes a key only if a waiting client can gain by
- * its change, and the work grows with the number of waits for the noted keys, no faster.
+ * (clients/waiting.h describes the whole design). A command notes a key only if a waiting client
+ * can gain by its change, and the work grows with the number of waits for the noted keys, no
+ * faster.
  *
  * Process: workers; the housekeeper when it deletes expired keys. Locks: the keys' shards, then
  * CHANNELS. Crash: as the transaction. Fails: tx->want.
@@ -17,8 +18,8 @@
 bool serve_may_gain(const char *event);
 /* The key has changed, and clients may wait for it. */
 void serve_note(struct engine *e, unsigned shard, unsigned db, uint64_t position);
-/* The key has not changed, but a client of this worker is to look at it again: only the wait whose
- * observers bear this id is served. */
+/* The key has not changed, but a client of this worker must check it again. Only the wait whose
+ * observers have this id is served. */
 void serve_note_look(
     struct engine *e, unsigned shard, unsigned db, uint64_t position, uint64_t wait);
 /* As serve_note, for the only key of a stream's command. It has changed a group so that a waiting

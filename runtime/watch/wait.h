@@ -1,17 +1,17 @@
-/* wait.h - what all processes see of a client that waits for data (clients/waiting.h tells the
- * whole).
+/* wait.h - the shared state of a blocked client, which all processes see (clients/waiting.h
+ * describes the whole design).
  *
  * Each waiting client has a cell of its worker: one word in the control page, with the number of
- * its wait and what became of it. A process that ends the wait changes this word first, so it ends
- * once.
+ * its wait and its state. A process that ends the wait changes this word first, so it ends once.
  *
  * Observers in the keys' shards (shm_observe.h) have the same number and name the cell. If the cell
  * has another number, the observer is left from an earlier wait. Each observer carries a command:
- * struct wait_what, then each word's length and bytes, then the start of the wait (clock_ns).
- * The reply goes to the client's worker behind a struct wait_letter.
+ * struct wait_what, then each word's length and bytes, then the start of the wait (clock_ns). The
+ * reply goes to the client's worker after a struct wait_letter.
  *
- * Process: workers, housekeeper. Locks: CHANNELS for the cells, but where a single store says all.
- * Crash: cells change in transactions; the heir of a worker clears them.
+ * Process: workers, housekeeper. Locks: CHANNELS for the cells, except where a single store is
+ * enough.
+ * Crash: cells change in transactions; a worker's successor clears them.
  */
 #ifndef KVSTASH_EXEC_WAIT_H
 #define KVSTASH_EXEC_WAIT_H
@@ -48,7 +48,7 @@ wait_word(uint64_t number, enum wait_state state)
     return number << WAIT_STATE_BITS | state;
 }
 
-/* What other processes call the wait: its number and its cell in one. */
+/* The id of a wait for other processes: its number and its cell in one word. */
 static inline uint64_t
 wait_name(uint64_t number, unsigned cell)
 {
@@ -77,7 +77,7 @@ wait_named(uint32_t state)
     return state >> WAIT_NAMED_SHIFT;
 }
 
-/* In front of an observer's words. */
+/* The head of an observer's command. */
 struct wait_what {
     uint32_t argc;
     uint32_t resp; /* the client's protocol */
@@ -86,9 +86,9 @@ struct wait_what {
 /* When the observer's wait began (clock_ns). A key's living observers wait in this order. */
 int64_t wait_start_ns(const struct shm_region *r, const struct shm_observer_sh *o);
 
-/* ---- letters ---- */
+/* ---- messages -------------------------------------------------------------------------------- */
 
-/* Why a wait ends without a reply in the letter. The client's worker makes the reply then. */
+/* Why a wait ends without a reply in the message. The client's worker then makes the reply. */
 enum wait_unblocked {
     WAIT_UNBLOCKED_TIMEOUT = 1, /* CLIENT UNBLOCK */
     WAIT_UNBLOCKED_ERROR = 2,   /* CLIENT UNBLOCK ... ERROR */

@@ -7,7 +7,7 @@
 
 #define CONSUMER 3u /* XREADGROUP GROUP group consumer ... */
 
-/* Makes room for the head's arguments and so many bytes, and returns the place of these. */
+/* Allocates the head's arguments and `bytes` more bytes, and returns where these begin. */
 static char *
 words_allocate(struct wait_words *w, size_t bytes)
 {

@@ -1,4 +1,5 @@
-/* wait_words.h - the command that a waiting client has left at a key (wait.h), in private memory.
+/* wait_words.h - reads the command of a blocked client from its observer (wait.h) into private
+ * memory.
  *
  * Process: workers, housekeeper. Locks: needs the keys' shards. Crash: changes nothing shared.
  */
@@ -10,7 +11,7 @@
 
 struct wait_words { /* all zero: no command */
     struct wait_what head;
-    struct resp_arg *argv; /* one allocation, with the bytes behind the arguments */
+    struct resp_arg *argv; /* one allocation, with the bytes after the arguments */
 };
 
 /* Copies the observer's command. False: no private memory. The caller frees *w in either case. */

@@ -1,4 +1,4 @@
-/* watch_mark.h - marks of watched keys: a command that changes a key marks all its watchers.
+/* watch_mark.h - the writer's side of WATCH: a command that changes a key marks all its watchers.
  *
  * A watcher is an observer (shm_observe.h). Its state says what the key was like when the watching
  * began, and whether it has changed since (clients/watch.h).
@@ -14,15 +14,15 @@
 
 /* An observer's state. */
 enum watch_state {
-    WATCH_CHANGED = 1, /* since; the rest is of the time when the watching began */
+    WATCH_CHANGED = 1, /* the other bits describe the key at the time of WATCH */
     WATCH_EXISTS = 2,
-    WATCH_STALE = 4, /* it is there still, but its time was over */
+    WATCH_STALE = 4, /* it still existed, but had expired */
 };
 
-/* What a key is like now: EXISTS, STALE or 0. */
+/* Returns the key's present state: WATCH_EXISTS, WATCH_STALE or 0. */
 unsigned watch_mark_state(struct cmd *c, unsigned shard, unsigned db, uint64_t position);
 
-/* The observer's key was changed; `expired`: it was deleted because its time was over. */
+/* Marks the observer's key as changed. `expired`: it was deleted because it had expired. */
 bool watch_mark(struct shm_tx *tx, struct shm_observer_sh *o, bool expired);
 /* A part's db_flushed and dbs_swapped (runtime/server/part.h). */
 bool watch_mark_flushed(struct engine *e, unsigned shard, unsigned db);
