@@ -13,7 +13,7 @@
 #include "runtime/value/type_cold.h"
 #include "types/common/cmd_rows.h"
 #include "types/common/touches.h"
-#include "runtime/clients/cmd_self.h"
+#include "runtime/clients/cmd_client_options.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/departure.h"
 #include "runtime/memory/evict.h"
@@ -389,7 +389,7 @@ cmd_restore(struct cmd *c)
     if (!restore_options(&r))
         return;
     if ((c->row->flags & CMD_ASKING) && c->engine->cluster && !replay_is(c)) {
-        cmd_self_await_replicas(c);
+        cmd_client_options_await_replicas(c);
         received_ask_save(c->engine->control);
     }
     if (is_answered(&r))

@@ -4,7 +4,7 @@
 #include "lib/format/move_record.h"
 #include "replication/replica/replica.h"
 #include "runtime/clients/clients.h"
-#include "runtime/clients/waiting_kept.h"
+#include "runtime/clients/waiting_copy.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/lua/function_store.h"
 #include "runtime/server/moving.h"
@@ -26,7 +26,7 @@ move_wait(struct cmd *c)
     if (!cmd_await_others(c))
         return;
     if (moving_is_on(c->engine->control)) /* they would wait for ever, or take the tool's data */
-        waiting_end_all(c->engine);
+        waiting_copy_unblock_all(c->engine);
     resp_out_ok(c->out);
 }
 

@@ -10,8 +10,8 @@
 #include "replication/replica/votes.h"
 #include "runtime/acl/acl_permit.h"
 #include "runtime/clients/clients.h"
-#include "runtime/clients/cmd_self.h"
-#include "runtime/clients/waiting_kept.h"
+#include "runtime/clients/cmd_client_options.h"
+#include "runtime/clients/waiting_copy.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/events.h"
 #include "runtime/exec/keyspace_flush.h"
@@ -101,12 +101,12 @@ restore_begin(struct cmd *c, bool only_if_idle)
         }
         spare_client(c);
         if (c->engine->cluster) /* a replica without the mark would bring old data back */
-            cmd_self_await_replicas(c);
+            cmd_client_options_await_replicas(c);
         log_notice("a restore begins: other clients get LOADING");
     }
     if (!cmd_await_others(c))
         return;
-    waiting_end_all(c->engine);
+    waiting_copy_unblock_all(c->engine);
     resp_out_int(c->out, restoring_is_marked(c->engine->control));
 }
 

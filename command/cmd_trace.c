@@ -25,7 +25,8 @@ void
 cmd_client_trace(struct cmd *c)
 {
     c->engine->exec.request.now.notes &= ~(uint32_t)REQUEST_TRACED; /* it belongs to none */
-    conn_mark.renamed |= conn_mark.out != NULL; /* another worker is to know it (clients/saved.h) */
+    conn_mark.text_changed |= conn_mark.out !=
+        NULL; /* another worker is to know it (clients/saved_session.h) */
     if (c->argc == 4 && cmd_arg_is(c, 2, "next")) {
         take(c, true);
     } else if (c->argc == 4 && cmd_arg_is(c, 2, "connection")) {

@@ -6,7 +6,7 @@
 #include <stddef.h>
 
 #include "runtime/clients/cmd_client.h"
-#include "runtime/clients/cmd_self.h"
+#include "runtime/clients/cmd_client_options.h"
 #include "runtime/clients/cmd_tracking.h"
 #include "types/common/cmd_rows.h"
 #include "command/cmd_trace.h"

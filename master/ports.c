@@ -19,7 +19,7 @@
 #include "master/listen.h"
 #include "master/supervise/resize.h"
 #include "runtime/connections/conn_table.h"
-#include "runtime/connections/handed.h"
+#include "runtime/connections/handoff.h"
 
 #define WAITING_MAX 64u /* handed to a worker that has not taken them yet */
 #define AT_ONCE 256u    /* handed on in one round of the master's loop */
@@ -244,7 +244,7 @@ find_worker(const struct heritage *h, const struct control_sh *control, unsigned
 {
     uint64_t fewest = UINT64_MAX;
     for (unsigned i = 0; i < resize_workers(h, control); i++) {
-        unsigned waiting = handed_waiting(h, i);
+        unsigned waiting = handoff_waiting(h, i);
         uint64_t clients = atomic_load(&control->slot[i].clients) + waiting;
         /* a slot stays vacant while the region has no memory for its first worker */
         if (waiting >= WAITING_MAX || clients >= fewest ||
@@ -266,7 +266,7 @@ ports_hand_on(const struct heritage *h, const struct control_sh *control, int li
         ports.full |= !room || (fd < 0 && errno != EAGAIN && errno != ECONNABORTED);
         if (fd < 0)
             return !room || errno != EINVAL;
-        if (!handed_give(h, slot, fd, tls))
+        if (!handoff_give(h, slot, fd, tls))
             conn_table_close(fd);
     }
     return true;

@@ -2,7 +2,7 @@
  *
  * The workers own the listeners that a start opens. The master cannot give later ones to running
  * processes, so it listens on them itself and hands each connection to the worker that has the
- * fewest (connections/handed.h), until the next start.
+ * fewest (connections/handoff.h), until the next start.
  *
  * A change has two steps, as CONFIG SET needs them. First the master binds the addresses, which
  * shows whether they are available. Once the parameters are in force, the new listeners replace the

@@ -19,7 +19,7 @@
 #include "lib/base/kept_replaced.h"
 #include "lib/base/log/log.h"
 #include "runtime/lua/users_library.h"
-#include "runtime/clients/waiting_kept.h"
+#include "runtime/clients/waiting_copy.h"
 #include "runtime/memory/borrow.h"
 #include "runtime/memory/db_usage.h"
 #include "runtime/watch/interest.h"
@@ -158,16 +158,16 @@ tell_caches(struct engine *e)
     shm_tx_commit(&e->tx);
 }
 
-/* waiting: what waiting_keep has copied; NULL: that went with a predecessor. */
+/* waiting: what waiting_copy_save has copied; NULL: that went with a predecessor. */
 static void
 go_on_waiting(struct reread *r, const struct buf *waiting)
 {
     struct engine *e = &r->p->engine;
-    if (waiting && waiting_restore(e, waiting, !wants(r, LOADING_RELOAD_NOFLUSH)))
+    if (waiting && waiting_copy_restore(e, waiting, !wants(r, LOADING_RELOAD_NOFLUSH)))
         return;
     log_warning("%s: lost track of blocked clients (out of memory, or a process died): they get an UNBLOCKED error",
         name(r));
-    waiting_end_all(e);
+    waiting_copy_unblock_all(e);
 }
 
 /* The data are gone, and the file does not replace them. The master ends the server. waiting: as above. */
@@ -436,7 +436,7 @@ begin_load(struct reread *r)
     shm_gate_load(r->p->engine.region);
     struct buf waiting;
     buf_init(&waiting);
-    waiting_keep(&r->p->engine, &waiting);
+    waiting_copy_save(&r->p->engine, &waiting);
     run(r, &waiting);
     buf_destroy(&waiting);
 }

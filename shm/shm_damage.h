@@ -1,7 +1,7 @@
 /* shm_damage.h - records damage in the region: which shards are suspect, and the verdict.
  *
  * A crash in a shard, or a snapshot that finds something wrong, only makes the shard suspect. The
- * housekeeper then checks it (worker/housekeeper/suspects.h), and switches it off if it is damaged.
+ * housekeeper then checks it (worker/housekeeper/suspect_shards.h), and switches it off if it is damaged.
  * Recovery switches off the shards that it cannot repair. A region with a shard that is off counts
  * as damaged until its keyspace is wiped: no snapshot is made of it, and the master has the data
  * loaded again (master/supervise/repair.h). The verdict may be wrong (master/start/condemned.h).

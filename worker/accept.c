@@ -22,7 +22,7 @@
 #include "lib/base/loopback.h"
 #include "runtime/clients/clients.h"
 #include "runtime/connections/conn_table.h"
-#include "runtime/connections/handed.h"
+#include "runtime/connections/handoff.h"
 #include "shm/alloc/shm_alloc.h"
 #include "worker/admission.h"
 #include "worker/balance.h"
@@ -76,7 +76,7 @@ accept_denial(struct worker *w, uint32_t session_flags)
 }
 
 /* Small replies leave at once. A large one enters the socket as a whole if that has room, whatever net.ipv4.tcp_notsent_lowat
- * is: the worker's successor cannot go on if a part of it has left (early.h). A silent peer is probed after tcp-keepalive, three
+ * is: the worker's successor cannot go on if a part of it has left (early_reply.h). A silent peer is probed after tcp-keepalive, three
  * times in as long again. */
 static void
 prepare_tcp(const struct worker *w, int fd)
@@ -228,10 +228,10 @@ accept_found(struct worker *w, int fd, bool tls)
 static void
 take_handed(struct worker *w, unsigned slot)
 {
-    unsigned waiting = handed_waiting(w->heritage, slot), most = waiting < ACCEPTS_A_TURN ? waiting : ACCEPTS_A_TURN;
+    unsigned waiting = handoff_waiting(w->heritage, slot), most = waiting < ACCEPTS_A_TURN ? waiting : ACCEPTS_A_TURN;
     for (unsigned i = 0; i < most && !wait_for_room(w); i++) {
         bool tls = false;
-        int fd = handed_take(w->heritage, slot, &tls);
+        int fd = handoff_take(w->heritage, slot, &tls);
         if (fd < 0) {
             none_came(w, errno);
             return;

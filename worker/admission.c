@@ -5,7 +5,7 @@
 #include "lib/base/subnets.h"
 #include "runtime/call/session.h"
 #include "runtime/connections/conn_table.h"
-#include "runtime/connections/handed.h"
+#include "runtime/connections/handoff.h"
 #include "runtime/server/control.h"
 
 static struct control_slot_sh *
@@ -73,7 +73,7 @@ has_ordinary_place(
     if (ordinary > places)
         return false;
     for (unsigned i = 0; i < heritage_workers(h); i++)
-        unseen += handed_waiting(h, i) + 1; /* that worker may be holding one */
+        unseen += handoff_waiting(h, i) + 1; /* that worker may be holding one */
     return ordinary + unseen <= places || ordinary_in_table() <= places;
 }
 

@@ -12,12 +12,12 @@
 #include "lib/base/test_record.h"
 #include "runtime/clients/clients.h"
 #include "runtime/connections/descriptors.h"
-#include "runtime/connections/handed.h"
+#include "runtime/connections/handoff.h"
 #include "runtime/long/exec_timer.h"
 #include "runtime/pubsub/channels.h"
 #include "runtime/server/doze.h"
 #include "shm/shm_proc.h"
-#include "worker/beside.h"
+#include "worker/busy_script.h"
 #include "worker/worker.h"
 
 #define LATE_NS 250000000LL /* without a look at its timer, which is due every 100 ms */
@@ -99,7 +99,7 @@ has_records_for(const struct worker *w, unsigned slot, uint64_t clients)
 bool
 balance_has_record(const struct worker *w, unsigned slot)
 {
-    unsigned waiting = handed_waiting(w->heritage, slot); /* first: these become clients */
+    unsigned waiting = handoff_waiting(w->heritage, slot); /* first: these become clients */
     return has_records_for(w, slot, waiting + clients_of(w, slot));
 }
 
@@ -107,7 +107,7 @@ balance_has_record(const struct worker *w, unsigned slot)
 static bool
 is_stuck(const struct worker *w, unsigned slot)
 {
-    return slot == w->engine.slot ? beside_runs(w) : is_busy(w, slot) || balance_is_late(w, slot);
+    return slot == w->engine.slot ? busy_script_runs(w) : is_busy(w, slot) || balance_is_late(w, slot);
 }
 
 static bool
@@ -159,7 +159,7 @@ emptiest(const struct worker *w, unsigned workers, unsigned avoid)
         uint64_t n = clients_of(w, slot);
         if (slot == own || n >= fewest || is_avoided(w, slot, avoid))
             continue;
-        n += handed_waiting(w->heritage, slot);
+        n += handoff_waiting(w->heritage, slot);
         if (n < fewest) {
             best = slot;
             fewest = n;
@@ -236,7 +236,7 @@ bool
 balance_hand_over(const struct worker *w, int fd, bool tls)
 {
     unsigned slot = tls ? emptiest(w, serving(w), 0) : best_candidate(w, 0);
-    return slot != w->engine.slot && handed_give(w->heritage, slot, fd, tls);
+    return slot != w->engine.slot && handoff_give(w->heritage, slot, fd, tls);
 }
 
 /* Has the kernel choose the first listener of each address, which saves handing connections over.

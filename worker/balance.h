@@ -1,7 +1,7 @@
 /* balance.h - which worker serves a client.
  *
  * With `worker-balance even`, a worker that accepts a connection hands it to the one with the fewest
- * clients (connections/handed.h): the kernel's random choice may give one worker ten of 16.
+ * clients (connections/handoff.h): the kernel's random choice may give one worker ten of 16.
  *
  * With `load`, the same holds among the workers that the load needs, and active clients move as it
  * changes (spread.h, moves.h). While one worker is enough, the kernel gives it all new TCP

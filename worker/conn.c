@@ -17,7 +17,7 @@
 #include "command/cmd_auth.h"
 #include "lib/base/address.h"
 #include "runtime/clients/clients.h"
-#include "runtime/clients/cmd_self.h"
+#include "runtime/clients/cmd_client_options.h"
 #include "runtime/exec/exec_refuse.h"
 #include "runtime/exec/write_hold.h"
 #include "runtime/server/part.h"
@@ -25,9 +25,9 @@
 #include "runtime/server/restoring.h"
 #include "worker/accept.h"
 #include "worker/admission.h"
-#include "worker/beside.h"
+#include "worker/busy_script.h"
 #include "worker/disconnect.h"
-#include "worker/early.h"
+#include "worker/early_reply.h"
 #include "worker/hold.h"
 #include "worker/memory.h"
 #include "worker/monitors.h"
@@ -116,7 +116,7 @@ bool
 conn_open(struct worker *w, int fd, uint32_t session_flags, bool tls, bool has_priority)
 {
     uint64_t id = atomic_fetch_add(&w->engine.control->next_client, 1) + 1;
-    session_flags |= cmd_self_initial_flags(&w->engine);
+    session_flags |= cmd_client_options_initial_flags(&w->engine);
     struct conn *c = make(w, fd, session_flags | (tls ? SESSION_TLS : 0), id, 0);
     if (!c)
         return false;
@@ -190,7 +190,7 @@ void
 conn_close(struct conn *c)
 {
     struct worker *w = c->worker;
-    if (beside_runs(w)) {
+    if (busy_script_runs(w)) {
         cut_off(c);
         return;
     }
@@ -332,7 +332,7 @@ drop_early(struct conn *c)
     if (__builtin_expect(n == 0, 1))
         return;
     c->early = 0;
-    early_forget(c);
+    early_reply_forget(c);
     sent(c, &c->out, n);
 }
 
@@ -399,7 +399,7 @@ conn_flush(struct conn *c)
     bool pending = buf_pending(out) > 0;
     if (!c->out.lent) /* there the record knows where they are */
         buf_compact(&c->out);
-    if (!pending && !(c->out.lent && is_busy(c) && pieces_are_many(&c->worker->pieces) && !c->worker->memory_is_short))
+    if (!pending && !(c->out.lent && is_busy(c) && shared_buffers_are_many(&c->worker->pieces) && !c->worker->memory_is_short))
         give_back(c);
     if ((c->closing && !pending) || (pending && is_over_limit(c)) || is_lost(c)) {
         conn_close(c);
@@ -466,7 +466,7 @@ move_up(struct conn *c)
     if (c->in.len < 2 * READ_BYTES || c->in.off < buf_pending(&c->in))
         return;
     buf_init(&next);
-    if (!pieces_lend(&c->worker->pieces, &next))
+    if (!shared_buffers_lend(&c->worker->pieces, &next))
         return;
     buf_append(&next, buf_head(&c->in), buf_pending(&c->in));
     struct buf old = c->in;
@@ -535,7 +535,7 @@ was_read(struct conn *c, ssize_t n)
         progress_moves(c, false);
         note_input(c);
         ev_tstamp now = worker_now(c->worker);
-        collect_note(&c->worker->collect, now, now - c->active);
+        batch_delay_note(&c->worker->collect, now, now - c->active);
         c->active = now;
         count(&slot_of(c)->reads, 1);
         count(&slot_of(c)->bytes_in, (uint64_t)n);
@@ -692,7 +692,7 @@ on_event(struct ev_loop *loop, ev_io *io, int events)
     if (__builtin_expect(c->worker->quiesce, 0) && is_left_to_successor(c))
         wait_for(c, c->events & ~EV_READ);
     else if (c->session.flags & SESSION_WAITS)
-        waits_heard(c);
+        waits_readable(c);
     else if (!moves_before_read(c))
         turn_readable(c);
 }
@@ -769,7 +769,7 @@ conn_cron(struct conn *c, ev_tstamp now, ev_tstamp timeout)
     }
     c->flushes = 0;
     s->last_ms = s->created_ms + (int64_t)((c->active - c->opened) * 1000);
-    progress_keep_up(c);
+    progress_advance_session(c);
     progress_spill_step(c);
     memory_note(c);
     clients_update(&c->worker->engine, s);

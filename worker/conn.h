@@ -39,7 +39,7 @@ struct conn {
     struct buf in, out;         /* with memory that is lent: `in` while there is input, a large `out` while there are replies (rooms.h) */
     uint64_t spilled;           /* progress.c's: what the record says of the copy of `out`; 0: there is none, */
     uint32_t spill_start;       /* and the position from which on that copy takes memory */
-    size_t early;               /* bytes at the front of `out` that have left already (early.h) */
+    size_t early;               /* bytes at the front of `out` that have left already (early_reply.h) */
     size_t large;               /* bytes of its last request that was larger than a read; 0: none was */
     size_t burst;               /* bytes that came one after the other, until all of them had run */
     struct tls_conn *tls;       /* tls.c's; NULL: it talks in the clear */
@@ -81,7 +81,7 @@ bool conn_open(struct worker *w, int fd, uint32_t session_flags, bool tls, bool 
 /* The same for a connection that a dead worker served, as the client with that id, connected since then (wall clock). Its socket is not read yet.
  * NULL: as above. */
 struct conn *conn_resume(struct worker *w, int fd, uint32_t session_flags, uint64_t id, int64_t created_ms);
-/* Beside a script (beside.h) the client is cut off, and the rest follows when that has ended. */
+/* Beside a script (busy_script.h) the client is cut off, and the rest follows when that has ended. */
 void conn_close(struct conn *c);
 /* Its own request runs, beside which others are answered: nothing is read or sent till it has ended. */
 void conn_rest(struct conn *c);

@@ -2,7 +2,7 @@
 #include "worker/hold.h"
 
 #include "lib/base/clock.h"
-#include "runtime/clients/unserved.h"
+#include "runtime/clients/undelivered.h"
 #include "runtime/clients/waiting.h"
 #include "runtime/observe/trace.h"
 #include "replication/cluster/shard_acks.h"
@@ -64,7 +64,7 @@ give_back(struct conn *c)
 {
     struct session *s = &c->session;
     if (s->popped != CMD_POPPED_NOTHING && shm_mode_role(c->worker->engine.region) == SHM_LEADS)
-        unserved_keep(&c->worker->engine, (enum cmd_popped)s->popped, s->popped_db, 0, buf_head(&c->out), buf_pending(&c->out));
+        undelivered_keep(&c->worker->engine, (enum cmd_popped)s->popped, s->popped_db, 0, buf_head(&c->out), buf_pending(&c->out));
     s->popped = CMD_POPPED_NOTHING;
 }
 

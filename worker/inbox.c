@@ -4,9 +4,9 @@
 #include <stddef.h>
 #include <time.h>
 
-#include "runtime/clients/published.h"
+#include "runtime/clients/pubsub_delivery.h"
 #include "runtime/clients/tracking.h"
-#include "runtime/clients/unserved.h"
+#include "runtime/clients/undelivered.h"
 #include "runtime/clients/waiting.h"
 #include "runtime/connections/conn_table.h"
 #include "runtime/server/mail.h"
@@ -25,7 +25,7 @@
 typedef void handler(struct engine *e, const char *bytes, size_t len);
 
 static handler *const handlers[MAIL_KINDS] = {
-    [MAIL_PUBLISHED] = published_deliver,
+    [MAIL_PUBLISHED] = pubsub_delivery_handle,
     [MAIL_SERVED] = waiting_deliver,
     [MAIL_CHANGED] = tracking_deliver,
     [MAIL_HANDED_ON] = tracking_redirect_deliver,
@@ -47,8 +47,8 @@ static void
 queue_put_back(const struct left_mail *left, uint64_t place, const char *bytes, size_t len)
 {
     bool comes_back;
-    uint64_t wait = waiting_letter(bytes, &comes_back);
-    bool stays = left->lives ? !waiting_is_in_vain(left->engine, bytes)
+    uint64_t wait = waiting_name_in_message(bytes, &comes_back);
+    bool stays = left->lives ? !waiting_must_put_back(left->engine, bytes)
                              : takeover_was_answered(left->slot, wait, comes_back);
     if (!stays)
         waiting_take_back(left->engine, bytes, len, left->slot == left->engine->slot ? place : 0);
@@ -93,7 +93,7 @@ put_back_noted(struct worker *w, struct buf *reply)
     static struct conn_sh nobody;
     struct engine *e = &w->engine;
     struct shm_journal_sh *j = shm_region_journal(e->region, e->slot);
-    uint64_t place = unserved_next(e);
+    uint64_t place = undelivered_next(e);
     conn_mark = (struct conn_mark){.out = reply,
         .conn = &nobody,
         .fd = CONN_NOTES_BACK - 1,
@@ -101,7 +101,7 @@ put_back_noted(struct worker *w, struct buf *reply)
         .done = (uint32_t)place,
         .note = conn_mark.note,
         .quiet = true};
-    bool done = unserved_put_back_next(e, reply);
+    bool done = undelivered_put_back_next(e, reply);
     conn_mark.out = NULL;
     SHM_POINT();
     if (done)
@@ -121,11 +121,11 @@ put_back_all(struct worker *w, int tries)
     struct engine *e = &w->engine;
     struct buf reply;
     buf_init(&reply);
-    for (; e->exec.unserved && tries > 0; buf_clear(&reply, SIZE_MAX))
+    for (; e->exec.undelivered && tries > 0; buf_clear(&reply, SIZE_MAX))
         if (!put_back_noted(w, &reply) && --tries > 0)
             nanosleep(&pause, NULL);
     buf_destroy(&reply);
-    for (uint64_t place; (place = unserved_let_go(e)) != 0;)
+    for (uint64_t place; (place = undelivered_detach(e)) != 0;)
         inbox_note_back(e->region, e->slot, place);
 }
 
@@ -141,9 +141,9 @@ is_for_gone_client(const struct engine *e, const struct shm_letter *letter, cons
     struct shm_letter inner;
     size_t at = 0;
     if (letter->kind != SHM_MAIL_BUNDLE)
-        return letter->kind == MAIL_SERVED && waiting_is_in_vain(e, bytes);
+        return letter->kind == MAIL_SERVED && waiting_must_put_back(e, bytes);
     for (const char *one; (one = shm_mail_unbundle(bytes, letter->length, &at, &inner));)
-        if (inner.kind == MAIL_SERVED && waiting_is_in_vain(e, one))
+        if (inner.kind == MAIL_SERVED && waiting_must_put_back(e, one))
             return true;
     return false;
 }
@@ -256,9 +256,9 @@ inbox_take(struct worker *w, bool at_rest)
     w->pushed = 0;
     while (w->pushed < PUSHED_ENOUGH && next_before(w, end, &letter))
         take_message(w, &letter, at_rest);
-    tracking_tell(&w->engine);
+    tracking_send_invalidations(&w->engine);
     if (shm_mail_front(w->engine.region, w->engine.slot) >= end)
-        tracking_told_all(&w->engine);
+        tracking_mail_is_done(&w->engine);
     uint64_t looks = shm_mail_looks(w->engine.region, w->engine.slot);
     if (looks & 1ull << MAIL_CHANGED)
         tracking_forget_all(&w->engine);
@@ -276,7 +276,7 @@ deliver_up_to(void *arg, uint64_t end)
     enum shm_want want = w->engine.tx.want;
     while (next_before(w, end, &letter))
         take_message(w, &letter, false);
-    tracking_tell(&w->engine);
+    tracking_send_invalidations(&w->engine);
     w->engine.tx.want = want;
 }
 
@@ -293,7 +293,7 @@ push_to_client(void *arg, struct session *s, const char *bytes, size_t len)
     if (c->closing)
         return;
     if (len == 0)
-        progress_hears(c);
+        progress_mark_redirect_target(c);
     progress_give(c, len);
     buf_append(&c->out, bytes, len);
     progress_given(c);

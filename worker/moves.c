@@ -6,15 +6,15 @@
 
 #include "lib/base/test_record.h"
 #include "command/cmd_auth.h"
-#include "runtime/clients/moving.h"
+#include "runtime/clients/moving_clients.h"
 #include "runtime/clients/watch.h"
-#include "runtime/connections/handed.h"
+#include "runtime/connections/handoff.h"
 #include "runtime/exec/exec_ahead.h"
 #include "runtime/exec/multi.h"
 #include "runtime/memory/reserve.h"
 #include "runtime/pubsub/channels.h"
 #include "worker/balance.h"
-#include "worker/beside.h"
+#include "worker/busy_script.h"
 #include "worker/conn.h"
 #include "worker/progress.h"
 #include "worker/takeover.h"
@@ -62,7 +62,7 @@ is_at_rest(const struct conn *c)
         return false;
     const struct conn_session_sh *s = session_of(c);
     return !has_unmovable_state(&c->session) && !c->session.watch && !c->session.multi &&
-        !s->ends && s->piece == 0;
+        !s->ends && s->text_buffer == 0;
 }
 
 void
@@ -99,7 +99,7 @@ bool
 moves_can(const struct conn *c)
 {
     return moves_can_offload(c) && !c->session.watch && !session_of(c)->ends &&
-        c->came - c->done <= CONN_PIECE_BYTES;
+        c->came - c->done <= CONN_BUFFER_BYTES;
 }
 
 /* Copies what the saved session has outside its record: queued commands and watched keys. */
@@ -112,7 +112,8 @@ pack_session(struct conn *c)
     }
     const struct conn_session_sh *s = session_of(c);
     if (!s->ends)
-        return !s->piece || transit_put(c->session.fd, CONN_TRANSIT_WORDS, c->words.data, s->bytes);
+        return !s->text_buffer ||
+            transit_put(c->session.fd, CONN_TRANSIT_WORDS, c->words.data, s->bytes);
     progress_save_session(c);
     return !session_of(c)->ends;
 }
@@ -134,8 +135,8 @@ pack_connection(struct conn *c)
     if (n > 0)
         atomic_store_explicit(&c->record->in, transit_word(c->done), memory_order_release);
     SHM_POINT();
-    if (s->piece)
-        s->piece = TRANSIT;
+    if (s->text_buffer)
+        s->text_buffer = TRANSIT;
     SHM_POINT();
     return true;
 }
@@ -146,10 +147,10 @@ send_connection(struct conn *c, unsigned slot)
 {
     struct worker *w = c->worker;
     atomic_store(&c->record->counted, (uint64_t)c->went << 32 | c->came);
-    moving_put_command(session_of(c), c->session.last_command);
+    moving_clients_put_command(session_of(c), c->session.last_command);
     watch_done(&w->engine, &c->session); /* the next worker needs the observers */
     int fd = conn_leave(c);
-    if (!handed_move(w->heritage, slot, fd))
+    if (!handoff_move(w->heritage, slot, fd))
         moves_take(w, fd);
 }
 
@@ -170,7 +171,7 @@ static bool
 move_by_chance(struct conn *c)
 {
     struct worker *w = c->worker;
-    if (!w->balance.may_pack || w->offloads || w->draining || beside_runs(w) || !moves_can(c))
+    if (!w->balance.may_pack || w->offloads || w->draining || busy_script_runs(w) || !moves_can(c))
         return false;
     unsigned to = balance_drawn_receiver(w);
     return to != w->engine.slot && moves_give(c, to);
@@ -189,7 +190,7 @@ moves_before_read(struct conn *c)
     b->active++;
     bool stays = balance_is_main_client(w, c->busy_ns);
     c->busy_ns = 0;
-    if (b->spread.planned == 0 || beside_runs(w) || w->draining)
+    if (b->spread.planned == 0 || busy_script_runs(w) || w->draining)
         return false;
     int to = spread_deal(&b->spread, !stays && moves_can(c));
     return to >= 0 && balance_has_record(w, (unsigned)to) && moves_give(c, (unsigned)to);
@@ -218,7 +219,7 @@ subscribed_kind(const struct buf *in)
 static unsigned
 subscriber_receiver(struct conn *c, enum channels_kind kind)
 {
-    const struct resp_limits limits = {.bulk_max = CONN_PIECE_BYTES};
+    const struct resp_limits limits = {.bulk_max = CONN_BUFFER_BYTES};
     struct channels_audience audience = {0};
     struct resp_parser parser;
     struct resp_request request;
@@ -238,7 +239,7 @@ moves_before_subscribe(struct conn *c)
         return false;
     const enum channels_kind kind = subscribed_kind(&c->in);
     if (kind == CHANNELS_KINDS || c->parser.pos > 0 || c->parked || w->offloads || w->draining ||
-        beside_runs(w) || !moves_can(c) || cmd_auth_is_missing(&w->engine, &c->session))
+        busy_script_runs(w) || !moves_can(c) || cmd_auth_is_missing(&w->engine, &c->session))
         return false;
     const unsigned to = subscriber_receiver(c, kind);
     return to != w->engine.slot && moves_give(c, to);
@@ -248,14 +249,14 @@ bool
 moves_after_handshake(struct conn *c)
 {
     struct worker *w = c->worker;
-    if (!balance_packs(w) || w->draining || beside_runs(w) || !moves_can(c))
+    if (!balance_packs(w) || w->draining || busy_script_runs(w) || !moves_can(c))
         return false;
     unsigned to = balance_receiver(w);
     return to != w->engine.slot && balance_has_record(w, to) && moves_give(c, to);
 }
 
 void
-moves_look(struct worker *w)
+moves_rebalance(struct worker *w)
 {
     bool rests = balance_is_to_rest(w);
     if (!rests && balance_packs(w))
@@ -278,10 +279,10 @@ moves_look(struct worker *w)
 }
 
 bool
-moves_are_over(struct worker *w)
+moves_worker_is_drained(struct worker *w)
 {
     bool rests = balance_is_to_rest(w) && !w->conns && w->strays.n == 0 && w->relays == 0 &&
-        handed_waiting(w->heritage, w->engine.slot) == 0;
+        handoff_waiting(w->heritage, w->engine.slot) == 0;
     w->rested = rests ? w->rested + 1 : 0;
     return w->rested > REST_CRONS;
 }

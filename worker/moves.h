@@ -21,7 +21,7 @@
 #include "worker/worker.h"
 
 /* Gives away connections at rest, if this worker has too many. Regular work. */
-void moves_look(struct worker *w);
+void moves_rebalance(struct worker *w);
 /* The connection has input, so it counts as active. True: it has moved to balance the load, and is
  * freed. */
 bool moves_before_read(struct conn *c);
@@ -33,7 +33,7 @@ bool moves_before_subscribe(struct conn *c);
  * a new client without TLS would get, and is freed. */
 bool moves_after_handshake(struct conn *c);
 /* Is this worker beyond the number, and has had no client for a while? Regular work. */
-bool moves_are_over(struct worker *w);
+bool moves_worker_is_drained(struct worker *w);
 /* Could another worker continue the connection, once its replies are sent? */
 bool moves_may(const struct conn *c);
 /* The same, and they are sent. */

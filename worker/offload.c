@@ -4,14 +4,14 @@
 #include "lib/base/clock.h"
 #include "runtime/connections/conn_table.h"
 #include "runtime/connections/descriptors.h"
-#include "runtime/connections/handed.h"
+#include "runtime/connections/handoff.h"
 #include "runtime/exec/fanout.h"
 #include "runtime/long/long_queue.h"
 #include "runtime/long/rerun.h"
 #include "runtime/server/offload.h"
 #include "runtime/server/wait_event.h"
 #include "worker/balance.h"
-#include "worker/beside.h"
+#include "worker/busy_script.h"
 #include "worker/moves.h"
 
 #define START_MS 1000   /* a start takes about 20; after this, commands run in place */
@@ -26,7 +26,7 @@ may_move(void *arg, struct session *s)
 {
     struct worker *w = arg;
     const struct conn *c = w->running;
-    if (!c || s != &c->session || c->offload_never || beside_runs(w) || !moves_may(c))
+    if (!c || s != &c->session || c->offload_never || busy_script_runs(w) || !moves_may(c))
         return false;
     offload_set_queued(&w->engine, true); /* before a script ends here: SCRIPT KILL sees no gap */
     return true;
@@ -45,7 +45,7 @@ void
 offload_note(struct conn *c)
 {
     struct worker *w = c->worker;
-    if (beside_runs(w))
+    if (busy_script_runs(w))
         return;                           /* tx.want belongs to the script, not to this command */
     w->engine.tx.want = SHM_WANT_NOTHING; /* a held command would not reset it */
     if (c->record)                        /* the command was undone, so a successor may run it */
@@ -168,7 +168,7 @@ return_connections(struct worker *w)
 bool
 offload_is_over(struct worker *w)
 {
-    bool waiting = handed_waiting(w->heritage, w->engine.slot) > 0;
+    bool waiting = handoff_waiting(w->heritage, w->engine.slot) > 0;
     bool vain = !waiting && !w->offload_busy && offload_is_taken(&w->engine);
     w->offload_vain = vain ? w->offload_vain + 1 : 0;
     /* The worker that claimed this one has died, or the predecessor's command has run. */

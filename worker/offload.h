@@ -37,7 +37,7 @@
  *
  * A client takes along its queued commands, its watched keys (clients/watch.h), its last command's
  * name and CLIENT REPLY OFF. CLIENT LIST and CLIENT KILL also find it in transit
- * (clients/moving.h).
+ * (clients/moving_clients.h).
  *
  * A blocking command that finds no data in an offload worker moves back without having run, because
  * its client would wait there for others' long commands too. It does block there if the client does

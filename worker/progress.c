@@ -8,14 +8,14 @@
 
 #include "lib/acl/acl_user.h"
 #include "lib/resp/resp_write.h"
-#include "runtime/clients/saved.h"
+#include "runtime/clients/saved_session.h"
 #include "runtime/clients/subscriptions.h"
 #include "runtime/clients/waiting.h"
 #include "runtime/exec/multi.h"
 #include "replication/replica/cmd_handshake.h"
 #include "runtime/memory/reserve.h"
 #include "shm/shm_crash.h"
-#include "worker/early.h"
+#include "worker/early_reply.h"
 #include "worker/tls13.h"
 #include "worker/transit.h"
 
@@ -42,7 +42,8 @@ static bool
 has_room_for_names(const struct conn *c)
 {
     size_t n = subscriptions_saved_bytes(&c->session);
-    return n <= CONN_TEXT_MAX || (n <= CONN_PIECE_BYTES / 2 && pieces_are_many(&c->worker->pieces));
+    return n <= CONN_TEXT_MAX ||
+        (n <= CONN_BUFFER_BYTES / 2 && shared_buffers_are_many(&c->worker->pieces));
 }
 
 static uint32_t
@@ -82,8 +83,8 @@ put_session_text(struct buf *to, const struct conn *c, const struct resp_request
     buf_append(to, name, strlen(name) + 1);
     /* Idle watchers must leave shared buffers for the clients that a successor cannot continue
      * without one. */
-    const bool has_room = s->multi || c->worker->pieces.free > CONN_PIECES / 16 * 15;
-    saved_write(&c->worker->engine, s, has_room, &out);
+    const bool has_room = s->multi || c->worker->pieces.free > CONN_BUFFERS / 16 * 15;
+    saved_session_write(&c->worker->engine, s, has_room, &out);
     if (waits)
         waiting_write_request(s, waits->argc, waits->argv, &out);
     if (!s->multi)
@@ -100,17 +101,17 @@ store_session_text(struct conn *c, struct conn_session_sh *to, const struct buf 
 {
     size_t room = to->marks & CONN_HAS_START ? sizeof to->short_text : sizeof to->text;
     to->bytes = (uint32_t)words->len;
-    to->piece = 0;
+    to->text_buffer = 0;
     if (words->len <= room && !c->session.multi) {
         memcpy(to->text, words->data, words->len);
         return !buf_failed(words);
     }
-    if (!pieces_lend(&c->worker->pieces, &c->words) || words->len > c->words.cap) {
+    if (!shared_buffers_lend(&c->worker->pieces, &c->words) || words->len > c->words.cap) {
         buf_destroy(&c->words); /* else append_to_session would append to missing text */
         return false;
     }
     buf_append(&c->words, words->data, words->len);
-    to->piece = (uint32_t)(pieces_word(&c->worker->pieces, &c->words, 0) >> 32);
+    to->text_buffer = (uint32_t)(shared_buffers_word(&c->worker->pieces, &c->words, 0) >> 32);
     return true;
 }
 
@@ -175,7 +176,7 @@ append_to_session(struct conn *c, const struct resp_request *request)
     else
         put_subscription_change(&c->words, &c->session, request);
     write_session_fields(c, to);
-    to->piece = (uint32_t)(pieces_word(&c->worker->pieces, &c->words, 0) >> 32);
+    to->text_buffer = (uint32_t)(shared_buffers_word(&c->worker->pieces, &c->words, 0) >> 32);
     to->bytes = (uint32_t)c->words.len;
     to->ends |= !c->words.lent; /* the text has outgrown its shared buffer */
     switch_session(c, now ^ 1);
@@ -193,7 +194,7 @@ rewrite_session(struct conn *c, const struct resp_request *waits)
     if (fits)
         put_session_text(words, c, waits);
     write_session_fields(c, to);
-    to->bytes = to->piece = 0;
+    to->bytes = to->text_buffer = 0;
     if (!fits || !store_session_text(c, to, words))
         to->ends = 1;
     c->whole = words->len;
@@ -207,8 +208,9 @@ static bool
 can_append(const struct conn *c, const struct resp_request *request, const struct conn_mark *m)
 {
     if (!c->words.lent || c->session.multi)
-        return c->words.lent && c->queued >= 0 && !m->renamed;
-    return request && m->listened == request->argv && c->words.len < 2 * c->whole + GROWS_BY &&
+        return c->words.lent && c->queued >= 0 && !m->text_changed;
+    return request && m->subscribe_argv == request->argv &&
+        c->words.len < 2 * c->whole + GROWS_BY &&
         request->bytes + ((size_t)request->argc + 1) * NAME_MORE < c->words.cap - c->words.len;
 }
 
@@ -218,10 +220,10 @@ progress_session(struct conn *c, const struct resp_request *request)
     struct conn_mark *m = &conn_mark;
     struct conn_sh *r = c->record;
     const struct multi *multi = c->session.multi;
-    bool more = r && can_append(c, request, m), renamed = m->renamed;
+    bool more = r && can_append(c, request, m), text_changed = m->text_changed;
     if (m->out == &c->out || !m->out) { /* else another client's request is running */
-        m->changed = m->renamed = false;
-        m->listened = NULL;
+        m->changed = m->text_changed = false;
+        m->subscribe_argv = NULL;
         m->quiet = c->session.flags & (SESSION_REPLY_OFF | SESSION_REPLY_SKIP);
     }
     if (!r)
@@ -230,8 +232,8 @@ progress_session(struct conn *c, const struct resp_request *request)
     if (more)
         append_to_session(c, request);
     else if (multi && c->queued >= 0 && !c->words.lent)
-        progress_ends(c); /* no shared buffer; only progress_save saves it again */
-    else if (multi || renamed || !is_as_written(c, conn_table_session(c->session.fd, now)))
+        progress_forbid_takeover(c); /* no shared buffer; only progress_save saves it again */
+    else if (multi || text_changed || !is_as_written(c, conn_table_session(c->session.fd, now)))
         rewrite_session(c, NULL);
     c->queued = multi ? multi->count : -1;
     progress_note(c);
@@ -246,7 +248,7 @@ progress_wait(struct conn *c, const struct resp_request *request)
     c->wait = waiting_name(&c->session);
     rewrite_session(c, request);
     if (atomic_load_explicit(&c->record->once, memory_order_relaxed) == c->done)
-        progress_ends(c); /* the command must not run twice */
+        progress_forbid_takeover(c); /* the command must not run twice */
     progress_note(c);
 }
 
@@ -273,7 +275,7 @@ progress_open(struct conn *c)
 }
 
 void
-progress_ends(struct conn *c)
+progress_forbid_takeover(struct conn *c)
 {
     if (c->record)
         conn_table_session(c->session.fd, atomic_load(&c->record->session))->ends = 1;
@@ -283,7 +285,7 @@ progress_ends(struct conn *c)
  * the blocked one, EXEC, or one whose reply was to be skipped. So if the two are equal, they must
  * stay so. */
 void
-progress_pass_over(struct conn *c)
+progress_skip_consumed(struct conn *c)
 {
     uint64_t before = progress_place(c);
     c->done = c->came - (uint32_t)buf_pending(&c->in);
@@ -299,7 +301,7 @@ progress_pass_over(struct conn *c)
 }
 
 void
-progress_hears(struct conn *c)
+progress_mark_redirect_target(struct conn *c)
 {
     if (c->record)
         conn_table_session(c->session.fd, atomic_load(&c->record->session))->flags |=
@@ -309,22 +311,23 @@ progress_hears(struct conn *c)
 void
 progress_move_up(struct conn *c)
 {
-    struct pieces *p = &c->worker->pieces;
+    struct shared_buffers *p = &c->worker->pieces;
     struct buf next, old = c->out;
     buf_init(&next);
-    if (conn_mark.out == &c->out || buf_pending(&old) > old.cap / 2 || !pieces_lend(p, &next))
+    if (conn_mark.out == &c->out || buf_pending(&old) > old.cap / 2 ||
+        !shared_buffers_lend(p, &next))
         return; /* a command has marks in it, or no buffer would do */
     buf_append(&next, buf_head(&old), buf_pending(&old));
     c->out = next;
     if (c->record)
         atomic_store_explicit(
-            &c->record->out, pieces_word(p, &c->out, c->went), memory_order_release);
+            &c->record->out, shared_buffers_word(p, &c->out, c->went), memory_order_release);
     SHM_POINT();
     buf_destroy(&old);
 }
 
 void
-progress_keep_up(struct conn *c)
+progress_advance_session(struct conn *c)
 {
     struct conn_sh *r = c->record;
     if (!r)
@@ -352,7 +355,7 @@ progress_leave(struct conn *c)
         if ((uint32_t)atomic_load_explicit(&j->note[i].conn, memory_order_relaxed) ==
             (uint32_t)c->session.fd + 1)
             atomic_store_explicit(&j->note[i].conn, 0, memory_order_release);
-    early_forget(c);
+    early_reply_forget(c);
     progress_spill_end(c);
     buf_destroy(&c->words);
     c->record = NULL;
@@ -363,7 +366,7 @@ progress_close(struct conn *c)
 {
     if (!c->record)
         return;
-    progress_ends(c);
+    progress_forbid_takeover(c);
     progress_leave(c);
 }
 
@@ -573,7 +576,7 @@ progress_save_session(struct conn *c)
     if (!buf_failed(words) &&
         transit_put_large(s->fd, CONN_TRANSIT_WORDS, words->data, words->len)) {
         write_session_fields(c, to);
-        to->piece = TRANSIT;
+        to->text_buffer = TRANSIT;
         to->bytes = (uint32_t)words->len;
         switch_session(c, now ^ 1);
     }

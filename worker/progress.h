@@ -29,20 +29,20 @@ void progress_session(struct conn *c, const struct resp_request *request);
 /* The request blocks, and has no reply yet: a successor runs it again. */
 void progress_wait(struct conn *c, const struct resp_request *request);
 /* A successor must close the connection, for example because its input is not a request. */
-void progress_ends(struct conn *c);
+void progress_forbid_takeover(struct conn *c);
 /* Counts consumed bytes that were not a request as done (progress_consumed). */
-void progress_pass_over(struct conn *c);
+void progress_skip_consumed(struct conn *c);
 /* The connection closes, */
 void progress_close(struct conn *c);
 /* or another worker continues it. */
 void progress_leave(struct conn *c);
 /* The client may receive others' invalidations from now on (clients/tracking_redirect.h). */
-void progress_hears(struct conn *c);
+void progress_mark_redirect_target(struct conn *c);
 /* Moves unsent replies to the start of a new shared buffer, to make room after them. */
 void progress_move_up(struct conn *c);
 /* Regular work. Positions wrap, so the session's place must not lag by half of their range. It lags
  * while a client only receives messages, or sends nothing that changes its session. */
-void progress_keep_up(struct conn *c);
+void progress_advance_session(struct conn *c);
 /* Copies all that the connection has in private memory into the table's file: input, session and
  * replies. The worker must not serve it afterwards. Without memory for a copy, the successor closes
  * it. */
@@ -111,8 +111,8 @@ progress_replies(struct conn *c)
     if (c->out.cap == 0)
         rooms_take(&c->worker->rooms, &c->out);
     if (c->record)
-        atomic_store_explicit(&c->record->out, pieces_word(&c->worker->pieces, &c->out, c->went),
-            memory_order_release);
+        atomic_store_explicit(&c->record->out,
+            shared_buffers_word(&c->worker->pieces, &c->out, c->went), memory_order_release);
 }
 
 /* Names the input buffer in the record, before a read. */
@@ -121,7 +121,7 @@ progress_input(struct conn *c)
 {
     if (c->record)
         atomic_store_explicit(&c->record->in,
-            pieces_word(&c->worker->pieces, &c->in, c->came - (uint32_t)c->in.len),
+            shared_buffers_word(&c->worker->pieces, &c->in, c->came - (uint32_t)c->in.len),
             memory_order_release);
 }
 
@@ -130,7 +130,7 @@ static inline void
 progress_consumed(struct conn *c)
 {
     if (__builtin_expect(c->came - c->done > buf_pending(&c->in), 0))
-        progress_pass_over(c);
+        progress_skip_consumed(c);
 }
 
 /* Call it before pushing `bytes` to the client. While the message stays in the mailbox, a successor
@@ -146,7 +146,8 @@ progress_give(struct conn *c, size_t bytes)
         return;
     c->heard = letter;
     atomic_store_explicit(&c->record->heard,
-        (uint64_t)conn_letter(letter - 1) << 32 | progress_place(c) >> 32, memory_order_release);
+        (uint64_t)conn_message_id(letter - 1) << 32 | progress_place(c) >> 32,
+        memory_order_release);
     SHM_POINT();
 }
 
@@ -178,8 +179,8 @@ progress_begin(struct conn *c)
     atomic_store_explicit(&c->worker->shared->running, m->fd + 1, memory_order_release);
 }
 
-/* They stop; those up to the mark have run. If they ran during a slow script (beside.h), a death
- * counts against the script's request again. */
+/* They stop; those up to the mark have run. If they ran during a slow script (busy_script.h), a
+ * death counts against the script's request again. */
 static inline void
 progress_end(struct conn *c)
 {

@@ -36,7 +36,7 @@ take_spare(void *arg, size_t cap, size_t *has)
 }
 
 void
-rooms_begin(struct rooms *r, struct pieces *pieces)
+rooms_begin(struct rooms *r, struct shared_buffers *pieces)
 {
     r->pieces = pieces;
     buf_set_spares(take_spare, r);
@@ -46,7 +46,7 @@ void
 rooms_take(struct rooms *r, struct buf *b)
 {
     xassert(b->cap == 0);
-    if ((r->pieces && pieces_lend(r->pieces, b)) || r->n == 0)
+    if ((r->pieces && shared_buffers_lend(r->pieces, b)) || r->n == 0)
         return;
     *b = pop(r);
 }
@@ -83,7 +83,7 @@ rooms_free(struct rooms *r)
     r->unused = r->n;
     rooms_trim(r);
     if (r->pieces)
-        pieces_free(r->pieces);
+        shared_buffers_free(r->pieces);
 }
 
 void

@@ -1,7 +1,7 @@
 /* rooms.h - memory for input and for long replies that is lent to connections: from the first byte that is read until nothing is left to
  * be run, and until the reply is sent.
  *
- * They lie in memory that outlives the worker, as far as there is some (pieces.h), and else in private memory, which is kept here.
+ * They lie in memory that outlives the worker, as far as there is some (shared_buffers.h), and else in private memory, which is kept here.
  *
  * What was given back last is lent first, so a worker works in memory that the processor still has at hand, whichever connection is next,
  * and idle connections hold none. Measured with 10,000 connections: a GET took 14 us instead of 22, and the worker 20 MB instead of 127.
@@ -13,12 +13,12 @@
 #define KVSTASH_WORKER_ROOMS_H
 
 #include "lib/base/buf.h"
-#include "worker/pieces.h"
+#include "worker/shared_buffers.h"
 
 #define ROOMS_MAX 128u
 
 struct rooms {
-    struct pieces *pieces;      /* NULL: there are none */
+    struct shared_buffers *pieces;      /* NULL: there are none */
     struct buf room[ROOMS_MAX]; /* those that nobody has; the last one is lent first */
     unsigned n;
     unsigned unused; /* the least that n was since the last rooms_trim */
@@ -27,7 +27,7 @@ struct rooms {
 };
 
 /* From now on buffers get pieces first, and what outgrows its piece moves into one of these rooms. */
-void rooms_begin(struct rooms *r, struct pieces *pieces);
+void rooms_begin(struct rooms *r, struct shared_buffers *pieces);
 /* Gives an untouched buffer a room, if there is one. */
 void rooms_take(struct rooms *r, struct buf *b);
 /* Takes the memory of a buffer without bytes. */

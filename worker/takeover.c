@@ -19,8 +19,8 @@
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "runtime/clients/clients.h"
-#include "runtime/clients/moving.h"
-#include "runtime/clients/saved.h"
+#include "runtime/clients/moving_clients.h"
+#include "runtime/clients/saved_session.h"
 #include "runtime/clients/subscriptions.h"
 #include "runtime/clients/tracking.h"
 #include "runtime/clients/waiting.h"
@@ -67,7 +67,7 @@ struct takeover {
     unsigned on, busy, closed;
     int *queue; /* the descriptors to restore; NULL: no memory to sort them */
     unsigned queued;
-    bool taken[CONN_PIECES];
+    bool taken[CONN_BUFFERS];
 };
 
 /* ---- how far a connection is ----------------------------------------------------------------- */
@@ -167,7 +167,7 @@ apply_journal_notes(const struct heritage *h, unsigned slot)
     SHM_POINT();
 }
 
-/* If an early reply (early.h) was sent completely, its request has run. */
+/* If an early reply (early_reply.h) was sent completely, its request has run. */
 static void
 apply_early_reply(unsigned slot)
 {
@@ -199,7 +199,7 @@ truncate_place(uint64_t place, uint32_t made)
 static void
 truncate_half_delivered(const struct worker *w, unsigned slot)
 {
-    uint32_t letter = conn_letter(shm_mail_front(w->heritage->region, slot)), read, sent;
+    uint32_t letter = conn_message_id(shm_mail_front(w->heritage->region, slot)), read, sent;
     for (int fd = 0; fd <= conn_table_highest(); fd++) {
         struct conn_sh *c = conn_table_of(fd);
         uint32_t owner = atomic_load(&c->owner);
@@ -257,9 +257,9 @@ reserve_buffer(struct takeover *t, uint64_t word, uint32_t from, uint32_t to)
     struct buf b;
     if (from == to || transit_has(word))
         return true;
-    if (!pieces_find(&t->worker->pieces, word, from, to, &b))
+    if (!shared_buffers_find(&t->worker->pieces, word, from, to, &b))
         return false;
-    t->taken[pieces_number(word)] = true;
+    t->taken[shared_buffers_number(word)] = true;
     return true;
 }
 
@@ -286,8 +286,8 @@ can_restore(struct takeover *t, int fd)
     bool unfinished = read != done || is_blocked(fd);
     if ((once && once - done - 1 < read - done) || caused_death(t, fd, unfinished))
         return false;
-    if (s->piece && s->piece != TRANSIT)
-        t->taken[(s->piece - 1) % CONN_PIECES] = true;
+    if (s->text_buffer && s->text_buffer != TRANSIT)
+        t->taken[(s->text_buffer - 1) % CONN_BUFFERS] = true;
     uint64_t out = atomic_load(&c->out);
     return reserve_buffer(t, atomic_load(&c->in), done, read) &&
         (progress_spill_covers(out, made) || reserve_buffer(t, out, sent, made)) &&
@@ -297,7 +297,7 @@ can_restore(struct takeover *t, int fd)
 /* ---- sessions -------------------------------------------------------------------------------- */
 
 /* MULTI queues the command, or it changes only the session. So it runs without the process's
- * transaction, which a slow script may be using (beside.h). */
+ * transaction, which a slow script may be using (busy_script.h). */
 static bool
 run_command(struct conn *c, const struct resp_request *request)
 {
@@ -322,9 +322,11 @@ static bool
 run_saved(struct conn *c, const struct resp_request *request)
 {
     struct engine *e = &c->worker->engine;
-    enum saved_result taken = c->session.multi ? SAVED_OTHER : saved_take(e, &c->session, request);
-    if (taken != SAVED_OTHER)
-        return taken == SAVED_TAKEN;
+    enum saved_session_result taken = c->session.multi
+        ? SAVED_SESSION_OTHER
+        : saved_session_take(e, &c->session, request);
+    if (taken != SAVED_SESSION_OTHER)
+        return taken == SAVED_SESSION_TAKEN;
     struct exec_keys outer = exec_keys_enter(&e->exec); /* a script may be using it */
     bool ok = run_command(c, request);
     exec_keys_leave(&e->exec, outer);
@@ -338,7 +340,7 @@ requeue_blocked_request(struct conn *c, const char *bytes, size_t n)
 {
     struct buf next, old = c->in;
     buf_init(&next);
-    pieces_lend(&c->worker->pieces, &next);
+    shared_buffers_lend(&c->worker->pieces, &next);
     buf_append(&next, bytes, n);
     buf_append(&next, buf_pending(&old) ? buf_head(&old) : "", buf_pending(&old));
     if (buf_failed(&next)) {
@@ -412,13 +414,13 @@ static bool
 restore_session_text(struct conn *c, struct conn_session_sh *s)
 {
     const char *text = s->text;
-    if (s->piece) {
-        uint64_t word = (uint64_t)s->piece << 32;
+    if (s->text_buffer) {
+        uint64_t word = (uint64_t)s->text_buffer << 32;
         if (!transit_find(&c->worker->pieces, c->session.fd, CONN_TRANSIT_WORDS, word, 0, s->bytes,
                 &c->words))
             return false;
         s->ends |= !c->words.lent;
-        s->piece = (uint32_t)(pieces_word(&c->worker->pieces, &c->words, 0) >> 32);
+        s->text_buffer = (uint32_t)(shared_buffers_word(&c->worker->pieces, &c->words, 0) >> 32);
         text = c->words.data;
     }
     const char *end = text + s->bytes, *name = text + strnlen(text, s->bytes) + 1;
@@ -457,7 +459,7 @@ hold_again(struct conn *c)
 static bool
 restore_buffers(struct conn *c, uint64_t place)
 {
-    struct pieces *p = &c->worker->pieces;
+    struct shared_buffers *p = &c->worker->pieces;
     uint64_t counted = atomic_load(&c->record->counted);
     c->came = (uint32_t)counted;
     c->went = (uint32_t)(counted >> 32);
@@ -467,7 +469,7 @@ restore_buffers(struct conn *c, uint64_t place)
     if (out >> 32 == CONN_SPILLED && !progress_spill_load(c, made))
         return false;
     if (out >> 32 != CONN_SPILLED && made != c->went)
-        pieces_find(p, out, c->went, made, &c->out);
+        shared_buffers_find(p, out, c->went, made, &c->out);
     if (c->came == c->done)
         return true;
     uint64_t in = atomic_load(&c->record->in);
@@ -501,9 +503,9 @@ restore_session(struct conn *c, struct conn_session_sh *s)
     c->wait = s->wait;
     c->session.db = s->db;
     c->session.resp = (int)s->resp;
-    c->session.last_command = moving_take_command(s);
+    c->session.last_command = moving_clients_take_command(s);
     if (!restore_session_text(c, s) || !restore_transaction(c, s) ||
-        !subscriptions_are_told(&c->session) || !may_keep_subscriptions(c))
+        !subscriptions_are_recorded(&c->session) || !may_keep_subscriptions(c))
         return false;
     if (c->session.next.once && c->done != (uint32_t)s->place) /* that request has run */
         memset(&c->session.next, 0, sizeof c->session.next);
@@ -519,7 +521,8 @@ static bool
 in_transit(int fd)
 {
     const struct conn_tls_sh *tls = conn_table_tls(fd);
-    return transit_has(atomic_load(&conn_table_of(fd)->in)) || session_of(fd)->piece == TRANSIT ||
+    return transit_has(atomic_load(&conn_table_of(fd)->in)) ||
+        session_of(fd)->text_buffer == TRANSIT ||
         ((session_of(fd)->flags & SESSION_TLS) && tls && transit_has(atomic_load(&tls->came)));
 }
 
@@ -569,7 +572,7 @@ restore_connection(struct takeover *t, int fd)
     if (is_killed(fd) || !restore_buffers(c, place_of(fd)) || !restore_session(c, s)) {
         if (travels)
             drop_transit(fd);
-        progress_ends(c);
+        progress_forbid_takeover(c);
         progress_spill_discard(fd);
         conn_close(c);
         t->closed++;
@@ -801,10 +804,10 @@ look_for_orphans(struct worker *w)
     struct conn_slot_sh *s = w->shared;
     uint32_t accepts = atomic_load(&s->accepts);
     if (accepts % 2) {
-        atomic_store(&s->strays, atomic_load(&s->kind));
+        atomic_store(&s->orphan_kind, atomic_load(&s->kind));
         atomic_store(&s->accepts, accepts + 1);
     }
-    strays_begin(w);
+    orphan_sockets_find(w);
 }
 
 static void
@@ -822,7 +825,7 @@ takeover_finish(struct worker *w)
 {
     static struct takeover t; /* too large for the stack */
     int64_t begun = clock_ns();
-    char *memory = w->shared ? conn_table_pieces(w->engine.slot) : NULL;
+    char *memory = w->shared ? conn_table_buffers(w->engine.slot) : NULL;
     if (!w->shared)
         return;
     t.worker = w;
@@ -831,7 +834,7 @@ takeover_finish(struct worker *w)
     persist_look(&w->engine);
     t.none |= !subscriptions_begin_resume(&w->engine);
     each_in_state(&t, CONN_OPEN, close_unless_restorable);
-    pieces_begin(&w->pieces, memory, t.taken);
+    shared_buffers_begin(&w->pieces, memory, t.taken);
     rooms_begin(&w->rooms, &w->pieces);
     resume_in_order(&t);
     subscriptions_end_resume(&w->engine);

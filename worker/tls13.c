@@ -42,8 +42,8 @@ note_sealed_buffer(struct conn *c)
 {
     const struct tls_conn *t = c->tls;
     uint32_t first = t->made - (uint32_t)t->sealed.len;
-    atomic_store_explicit(&t->shared->sealed, pieces_word(&c->worker->pieces, &t->sealed, first),
-        memory_order_release);
+    atomic_store_explicit(&t->shared->sealed,
+        shared_buffers_word(&c->worker->pieces, &t->sealed, first), memory_order_release);
 }
 
 void
@@ -52,8 +52,8 @@ tls13_input(struct conn *c)
     const struct tls_conn *t = c->tls;
     uint32_t first = t->read - (uint32_t)t->came.len;
     if (t->shared)
-        atomic_store_explicit(&t->shared->came, pieces_word(&c->worker->pieces, &t->came, first),
-            memory_order_release);
+        atomic_store_explicit(&t->shared->came,
+            shared_buffers_word(&c->worker->pieces, &t->came, first), memory_order_release);
 }
 
 /* ---- beginning ------------------------------------------------------------------------------- */
@@ -96,7 +96,7 @@ bool
 tls13_resume(struct conn *c)
 {
     struct conn_tls_sh *s = conn_table_tls(c->session.fd);
-    struct pieces *p = &c->worker->pieces;
+    struct shared_buffers *p = &c->worker->pieces;
     struct tls_conn *t = s ? calloc(1, sizeof *t) : NULL;
     struct tls13_need need[2];
     if (!t)
@@ -114,7 +114,7 @@ tls13_resume(struct conn *c)
             !transit_find(p, c->session.fd, CONN_TRANSIT_RECORDS, need[0].word, need[0].from,
                 need[0].to, &t->came)) ||
         (need[1].from != need[1].to &&
-            !pieces_find(p, need[1].word, need[1].from, need[1].to, &t->sealed));
+            !shared_buffers_find(p, need[1].word, need[1].from, need[1].to, &t->sealed));
     if (!t->broken)
         tls13_input(c);
     return !t->broken;

@@ -11,8 +11,8 @@
 static off_t
 offset_of(int fd, enum conn_transit part, size_t n)
 {
-    return n <= CONN_PIECE_BYTES ? conn_table_transit(fd, part)
-                                 : conn_table_large_transit(fd, part);
+    return n <= CONN_BUFFER_BYTES ? conn_table_transit(fd, part)
+                                  : conn_table_large_transit(fd, part);
 }
 
 bool
@@ -25,18 +25,18 @@ transit_put_large(int fd, enum conn_transit part, const char *bytes, size_t n)
 bool
 transit_put(int fd, enum conn_transit part, const char *bytes, size_t n)
 {
-    return n <= CONN_PIECE_BYTES && transit_put_large(fd, part, bytes, n);
+    return n <= CONN_BUFFER_BYTES && transit_put_large(fd, part, bytes, n);
 }
 
 bool
-transit_find(struct pieces *p, int fd, enum conn_transit part, uint64_t word, uint32_t from,
+transit_find(struct shared_buffers *p, int fd, enum conn_transit part, uint64_t word, uint32_t from,
     uint32_t to, struct buf *b)
 {
     uint32_t at = from - (uint32_t)word, n = to - from;
     if (!transit_has(word))
-        return pieces_find(p, word, from, to, b);
+        return shared_buffers_find(p, word, from, to, b);
     buf_init(b);
-    pieces_lend(p, b);
+    shared_buffers_lend(p, b);
     if (n > MOST_BYTES || at > MOST_BYTES - n || !buf_reserve(b, n) ||
         pread(conn_table_file(), b->data, n, offset_of(fd, part, at + n) + at) != (ssize_t)n) {
         buf_destroy(b);
@@ -52,7 +52,7 @@ transit_end(int fd)
     const int mode = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE;
     /* If the release fails, the next transit reuses the memory. */
     (void)!fallocate(conn_table_file(), mode, conn_table_transit(fd, 0),
-        (off_t)CONN_TRANSITS * CONN_PIECE_BYTES);
+        (off_t)CONN_TRANSITS * CONN_BUFFER_BYTES);
     (void)!fallocate(conn_table_file(), mode, conn_table_large_transit(fd, 0),
         (off_t)(CONN_TRANSITS * CONN_SPILL_BYTES));
 }

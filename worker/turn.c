@@ -13,7 +13,7 @@
 #include "lib/base/clock.h"
 #include "runtime/clients/clients.h"
 #include "runtime/clients/tracking.h"
-#include "runtime/clients/unserved.h"
+#include "runtime/clients/undelivered.h"
 #include "runtime/clients/waiting.h"
 #include "command/cmd_auth.h"
 #include "runtime/exec/account.h"
@@ -29,7 +29,7 @@
 #include "runtime/call/command_table.h"
 #include "runtime/server/order.h"
 #include "runtime/config/redis_version.h"
-#include "worker/beside.h"
+#include "worker/busy_script.h"
 #include "worker/disconnect.h"
 #include "worker/inbox.h"
 #include "worker/memory.h"
@@ -305,7 +305,7 @@ drop_reply(struct conn *c, size_t mark)
 static void
 hear_first(struct worker *w)
 {
-    if (beside_runs(w))
+    if (busy_script_runs(w))
         return;
     tracking_limit(&w->engine);
     inbox_take(w, false);
@@ -390,7 +390,7 @@ run(struct conn *c, const struct resp_request *request, int first, int end)
         }
         if (buf_pending(&c->out) > left + WRITE_EARLY && ((s->durable | s->confirmed) == 0 || buf_pending(&c->out) > LEFT_ENOUGH)) {
             account_rest(e);
-            if (!beside_runs(c->worker)) /* a script has yet to publish what it has called */
+            if (!busy_script_runs(c->worker)) /* a script has yet to publish what it has called */
                 engine_publish(e);
             made += buf_pending(&c->out) - left;
             progress_end(c);
@@ -428,7 +428,7 @@ refuse(struct conn *c)
     struct resp_out out = redis_out(&c->worker->engine, c->session.resp, &c->out);
     resp_parser_error(&c->parser, text);
     disconnect_protocol(c, text);
-    progress_ends(c);
+    progress_forbid_takeover(c);
     resp_out_errorf(&out, "ERR %s", text);
     c->closing = true;
 }
@@ -772,15 +772,15 @@ turn_run(struct worker *w)
     read_and_run(w);
     xassert(exec_ahead_is_empty(&w->engine.exec));
     inbox_take(w, true);
-    unserved_put_back(&w->engine);
+    undelivered_put_back(&w->engine);
     cmd_wait_turn(&w->engine);
     run_resumed(w);
-    tracking_prefix_tell(&w->engine);
+    tracking_prefix_send(&w->engine);
     w->engine.exec.patience_us = PATIENCE_US; /* of the next turn */
     memory_turn(w);
     engine_publish(&w->engine); /* who reads the replies finds them counted */
     flush_answered(w);
-    tracking_redirect_go(&w->engine); /* behind the replies */
+    tracking_redirect_flush(&w->engine); /* behind the replies */
     offload_turn(w);
     finish(w);
     memory_turn(w); /* requests without their end, and replies that nobody reads */

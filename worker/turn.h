@@ -37,7 +37,7 @@ void turn_retry(struct worker *w);
 void turn_resume(struct conn *c);
 /* Runs what all ready connections have sent. They may be closed in it. */
 void turn_run(struct worker *w);
-/* The same in the midst of a script (beside.h), whose client is left out. */
+/* The same in the midst of a script (busy_script.h), whose client is left out. */
 void turn_run_beside(struct worker *w);
 /* The connection is on no list: its own request runs, and is done with later. */
 void turn_rest(struct conn *c);

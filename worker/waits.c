@@ -13,7 +13,7 @@
 #include "runtime/call/command_table.h"
 #include "runtime/server/persist.h"
 #include "shm/tx/shm_mode.h"
-#include "worker/beside.h"
+#include "worker/busy_script.h"
 #include "worker/progress.h"
 #include "worker/turn.h"
 
@@ -52,7 +52,7 @@ on_wait_timer(struct ev_loop *loop, ev_timer *t, int events)
 {
     struct conn *c = (struct conn *)((char *)t - offsetof(struct conn, wait_time));
     (void)events;
-    if (beside_runs(c->worker)) {
+    if (busy_script_runs(c->worker)) {
         ev_timer_set(t, LATER_S, 0.);
         ev_timer_start(loop, t);
         return;
@@ -148,7 +148,7 @@ read_while_blocked_tls(struct conn *c)
 }
 
 void
-waits_heard(struct conn *c)
+waits_readable(struct conn *c)
 {
     char byte;
     if (c->tls) {

@@ -17,7 +17,7 @@ void waits_start(struct worker *w);
 void waits_begin(struct conn *c);
 /* Its socket is readable: more requests have arrived, or the client has closed. In that case the
  * connection closes once its earlier replies are sent. */
-void waits_heard(struct conn *c);
+void waits_readable(struct conn *c);
 /* Has a client that sent more input while it waited disconnected since? Regular work. */
 bool waits_was_left(const struct conn *c);
 /* The connection closes. */

@@ -13,10 +13,10 @@
 #include "runtime/server/engine.h"
 #include "runtime/server/heritage.h"
 #include "worker/balance.h"
-#include "worker/collect.h"
+#include "worker/batch_delay.h"
 #include "worker/rates.h"
 #include "worker/rooms.h"
-#include "worker/strays.h"
+#include "worker/orphan_sockets.h"
 #include "worker/sweep_queue.h"
 
 struct batch;
@@ -67,8 +67,8 @@ struct worker {
     struct conn_list answered; /* those whose replies are to leave at the end of this turn */
     struct batch *batch;       /* the requests that are run now; NULL: none */
     struct conn *running;      /* the last one whose requests were run */
-    struct conn *script;       /* beside.c's: the one whose script runs for long; NULL: none */
-    struct conn_list cut_off;  /* those that are closed when the script that runs has ended (beside.h) */
+    struct conn *script;       /* busy_script.c's: the one whose script runs for long; NULL: none */
+    struct conn_list cut_off;  /* those that are closed when the script that runs has ended (busy_script.h) */
     struct buf letter;         /* the message that was taken from the mailbox last (inbox.h), */
     uint64_t giving;           /* and its place + 1, while clients are given what it says; 0: none is */
     uint64_t settled;          /* what was taken for clients that waited for data, and lies before this place, is dealt with */
@@ -81,14 +81,14 @@ struct worker {
     struct log_quota disconnects[DISCONNECT_KINDS]; /* lines about each kind in the log */
     struct rates rates;
     struct balance balance;
-    struct collect collect;
+    struct batch_delay collect;
     uint64_t turn_from;        /* in ticks (base/ticks.h): since when the loop has something to do */
     struct hot_keys hot_keys;
     struct rooms rooms;        /* memory for requests and replies that no connection has */
-    struct pieces pieces;      /* theirs, where it outlives the worker */
+    struct shared_buffers pieces;      /* theirs, where it outlives the worker */
     struct conn_slot_sh *shared; /* what a successor knows of this worker (connections/conn_table.h); NULL: nothing */
     struct buf words;          /* progress.c's */
-    struct strays strays;      /* takeover.c's */
+    struct orphan_sockets strays;      /* takeover.c's */
     bool gives;                /* connections to workers that have fewer; moves.c's, like the next one */
     unsigned moves_again;      /* `crons` before which there is no use in trying */
     unsigned rested;           /* crons in a row with nobody to serve, for a worker beyond the number */

@@ -35,10 +35,10 @@
 #include "shm/log/shm_ring_back.h"
 #include "shm/shm_proc.h"
 #include "worker/accept.h"
-#include "worker/beside.h"
+#include "worker/busy_script.h"
 #include "worker/conn.h"
 #include "worker/disconnect.h"
-#include "worker/early.h"
+#include "worker/early_reply.h"
 #include "worker/hold.h"
 #include "worker/inbox.h"
 #include "worker/memory.h"
@@ -77,7 +77,7 @@ on_before_wait(struct ev_loop *loop, ev_prepare *p, int events)
     (void)p;
     (void)events;
     doze_pace_cron(w->engine.control, loop, &w->cron);
-    if (beside_runs(w)) {
+    if (busy_script_runs(w)) {
         turn_run_beside(w);
         return;
     }
@@ -92,7 +92,7 @@ on_before_wait(struct ev_loop *loop, ev_prepare *p, int events)
     search_upkeep(&w->engine);
     if (inbox_waits(w))
         ev_idle_start(w->loop, &w->more);
-    ev_set_io_collect_interval(loop, collect_interval(&w->collect, worker_now(w)));
+    ev_set_io_collect_interval(loop, batch_delay_interval(&w->collect, worker_now(w)));
     count_turn(w);
     shm_epoch_leave(w->engine.region, w->engine.slot);
 }
@@ -116,14 +116,14 @@ on_after_wait(struct ev_loop *loop, ev_check *c, int events)
     struct shm_slot_sh *slot = &w->engine.region->slots[w->engine.slot];
     (void)c;
     (void)events;
-    if (!beside_runs(w))
+    if (!busy_script_runs(w))
         w->turn_from = ticks_now(w->engine.control->ns_per_tick);
     atomic_fetch_add_explicit(&slot->progress, 1, memory_order_relaxed);
     /* libev calls this before the watchers that have ended the wait */
     if (!doze_is_interrupted(w->engine.control) && ev_pending_count(loop) > (ev_is_pending(&w->cron) ? 1u : 0u))
         doze_interrupt(w->heritage);
     tls_turn(w);
-    if (!beside_runs(w))
+    if (!busy_script_runs(w))
         begin_turn(w);
 }
 
@@ -147,7 +147,7 @@ do_round(struct worker *w)
         usage_publish(&w->engine);
     if (w->crons % ROOMS_CRONS == 0) {
         rooms_trim(&w->rooms);
-        pieces_trim(&w->pieces);
+        shared_buffers_trim(&w->pieces);
     }
     sweep_cron(w);
     parts_regular(&w->engine);
@@ -160,7 +160,7 @@ on_cron(struct ev_loop *loop, ev_timer *t, int events)
     int64_t now_ns = clock_ns();
     (void)events;
     atomic_store_explicit(&w->engine.region->slots[w->engine.slot].heartbeat_ns, (uint64_t)now_ns, memory_order_relaxed);
-    if (beside_runs(w))
+    if (busy_script_runs(w))
         return;
     /* The sample that ends a doze weighs as much as the others, so it gets their length. */
     const int64_t length_ns = w->dozed && !doze_is_on(w->engine.control) ? DOZE_CRON_MS * 1000000LL : 0;
@@ -174,13 +174,13 @@ on_cron(struct ev_loop *loop, ev_timer *t, int events)
     disconnect_cron(w);
     balance_tick(w, now_ns);
     w->collect.most_s = (double)config_number(&w->engine, PARAM_REQUEST_BATCH_DELAY) / 1e6;
-    moves_look(w);
+    moves_rebalance(w);
     sealed_look();
     if (w->strays.n > 0)
-        strays_look(w);
+        orphan_sockets_resolve(w);
     if (w->offloads || balance_is_to_rest(w)) /* it counts crons until its end */
         doze_interrupt(w->heritage);
-    if (w->offloads ? offload_is_over(w) : moves_are_over(w))
+    if (w->offloads ? offload_is_over(w) : moves_worker_is_drained(w))
         stop_serving(w);
 }
 
@@ -358,8 +358,8 @@ worker_main(const struct heritage *h, unsigned slot)
         acl_users_swept(&w.engine, changes);
     parts_inherit(&w.engine); /* from now on nobody serves a client of the dead one who waits */
     inbox_start(&w);
-    beside_start(&w);
-    early_start(&w);
+    busy_script_start(&w);
+    early_reply_start(&w);
     memory_start(&w);
     offload_start(&w);
     open_transfers(&w);

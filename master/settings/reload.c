@@ -39,7 +39,7 @@ hand_over(const struct settings *last, const struct settings *now, struct contro
         if (!page->reload_marked[id] && !is_equal(&last->values, &now->values, id) && !is_equal(&page->live, &now->values, id))
             log_warning("%s has changed in the configuration: it takes effect at the next start", params[id].name);
     }
-    /* release: who sees it set sees the values; pairs with reloaded_take */
+    /* release: who sees it set sees the values; pairs with reload_apply_turn */
     atomic_store_explicit(&page->reload_whole, 1, memory_order_release);
 }
 

@@ -9,7 +9,7 @@
 #include "lib/base/log/log.h"
 #include "master/ports.h"
 #include "master/supervise/resize.h"
-#include "runtime/connections/handed.h"
+#include "runtime/connections/handoff.h"
 #include "runtime/memory/cold.h"
 #include "runtime/server/offload.h"
 #include "shm/shm_proc.h"
@@ -63,7 +63,7 @@ is_vacant(
     if (atomic_load(&h->region->slots[slot].state) != SHM_PROC_VACANT)
         return false;
     bool wanted = heritage_is_offload(h, slot) ? offload_is_wanted(control, slot) : slot < workers;
-    if (!wanted && handed_waiting(h, slot) == 0)
+    if (!wanted && handoff_waiting(h, slot) == 0)
         return true;
     return !shm_proc_fill(h->region, slot, true); /* no memory: the next turn tries again */
 }

@@ -11,7 +11,7 @@
 
 #include "lib/base/keyslot.h"
 #include "replication/cluster/fanout_query.h"
-#include "runtime/clients/cmd_self.h"
+#include "runtime/clients/cmd_client_options.h"
 #include "replication/cluster/cluster.h"
 #include "replication/cluster/cluster_address.h"
 #include "replication/cluster/cluster_unblock.h"
@@ -534,7 +534,7 @@ cluster_request_end(struct engine *e, struct session *s)
 void
 cmd_readonly(struct cmd *c)
 {
-    if (!cmd_self_is_redirected(c->session) && !cluster_is_on(c))
+    if (!cmd_client_options_is_redirected(c->session) && !cluster_is_on(c))
         return;
     c->session->flags |= SESSION_READONLY;
     resp_out_ok(c->out);
@@ -543,7 +543,7 @@ cmd_readonly(struct cmd *c)
 void
 cmd_readwrite(struct cmd *c)
 {
-    if (!cmd_self_is_redirected(c->session) && !cluster_is_on(c))
+    if (!cmd_client_options_is_redirected(c->session) && !cluster_is_on(c))
         return;
     c->session->flags &= ~(uint64_t)SESSION_READONLY;
     resp_out_ok(c->out);

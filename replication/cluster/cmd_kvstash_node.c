@@ -18,7 +18,7 @@
 
 #include "runtime/clients/clients.h"
 #include "runtime/clients/cmd_client.h"
-#include "runtime/clients/moving.h"
+#include "runtime/clients/moving_clients.h"
 #include "replication/cluster/cluster.h"
 #include "runtime/exec/cmd_enter.h"
 
@@ -43,7 +43,7 @@ end_earlier(struct cmd *c, const char *name)
 {
     size_t n = 0;
     bool some = false;
-    struct client_view *all = moving_and_all(c->engine, &n);
+    struct client_view *all = moving_clients_and_all(c->engine, &n);
     for (size_t i = 0; all && i < n; i++)
         if (all[i].copy.id < c->session->id && strcmp(all[i].copy.name, name) == 0)
             some |= clients_kill(c->engine, &all[i]);

@@ -5,7 +5,7 @@
 
 #include "lib/topology/lease_rules.h"
 #include "replication/replica/managed.h"
-#include "runtime/clients/cmd_self.h"
+#include "runtime/clients/cmd_client_options.h"
 #include "runtime/config/config.h"
 #include "runtime/memory/evict_rule.h"
 #include "runtime/server/persist.h"

@@ -3,7 +3,7 @@
  * A client learns of a write, its own or another's, only when enough servers have it. If one of
  * these is the next primary, the write survives. The setting, a voting group's members and etcd's
  * list (awaited.h) come down to one value, struct quorum_rule. A client may change that for its own
- * replies: CLIENT WRITE-QUORUM (clients/cmd_self.c).
+ * replies: CLIENT WRITE-QUORUM (clients/cmd_client_options.c).
  *
  * A new primary first waits until these servers have reached the offset of its promotion. Until
  * then it sends no reply about the data, because it cannot know which of the old primary's writes

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "runtime/clients/cmd_self.h"
+#include "runtime/clients/cmd_client_options.h"
 #include "replication/replica/emptied.h"
 #include "replication/replica/quorum.h"
 #include "replication/replica/replica.h"
@@ -48,7 +48,7 @@ check_redirect(const struct check_request *q)
     bool asks = (q->flags & CMD_WRITE) ||
         ((q->flags & CMD_READONLY) && !(s->flags & SESSION_READONLY));
     const struct replica_role to = replica_reported_role(q->engine);
-    if (!asks || !cmd_self_is_redirected(s) || !to.host[0] || votes_is_alone(&to))
+    if (!asks || !cmd_client_options_is_redirected(s) || !to.host[0] || votes_is_alone(&to))
         return false;
     resp_out_errorf(q->out, "REDIRECT %s:%u", to.host, to.port);
     return true;

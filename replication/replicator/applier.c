@@ -11,7 +11,7 @@
 #include "lib/base/log/log.h"
 #include "replication/replica/votes.h"
 #include "runtime/call/cmd.h"
-#include "runtime/clients/waiting_kept.h"
+#include "runtime/clients/waiting_copy.h"
 #include "runtime/config/config.h"
 #include "runtime/exec/events.h"
 #include "runtime/exec/exec.h"
@@ -191,7 +191,7 @@ awaits_readers(struct applier *a)
     if (marked && !shm_epoch_passed(e->region, a->mark_epoch, e->slot))
         return true;
     if (marked)
-        waiting_end_all(e);
+        waiting_copy_unblock_all(e);
     a->marked = marked;
     a->mark_epoch = 0;
     events_look(e);

@@ -7,7 +7,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
-#include "runtime/clients/moving.h"
+#include "runtime/clients/moving_clients.h"
 #include "replication/replica/failover.h"
 #include "replication/replica/managed.h"
 #include "replication/replicator/candidate.h"
@@ -296,7 +296,7 @@ role_close_clients(struct replicator *r)
     size_t n = 0;
     if (last == 0 || shm_mode_role(r->engine.region) != SHM_FOLLOWS)
         return;
-    struct client_view *all = moving_and_all(&r->engine, &n);
+    struct client_view *all = moving_clients_and_all(&r->engine, &n);
     if (!all)
         return; /* no private memory: the next call tries again */
     for (size_t i = 0; i < n; i++)

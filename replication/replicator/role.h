@@ -20,7 +20,7 @@ void role_open(struct replicator *r);
  * to be given one. False: not done yet. */
 bool role_step_down(struct replicator *r);
 /* Disconnects the clients of a group's former primary, including those that are moving between
- * workers (clients/moving.h). Call it regularly. */
+ * workers (clients/moving_clients.h). Call it regularly. */
 void role_close_clients(struct replicator *r);
 /* The link to the primary has come up, so this server has data to serve. */
 void role_note_link(const struct replicator *r);

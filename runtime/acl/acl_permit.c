@@ -158,7 +158,7 @@ acl_permit_tracked(const struct session *s, unsigned db, const struct acl_keys *
 }
 
 bool
-acl_permit_tells(
+acl_permit_would_allow(
     const struct cmd *script, const struct command_row *row, int argc, const struct resp_arg *argv)
 {
     const struct session *s = script->session;
@@ -185,7 +185,7 @@ acl_permit_node(struct cmd *c)
     static const struct resp_arg psync[] = {
         {.data = "psync", .len = 5}, {.data = "?", .len = 1}, {.data = "-1", .len = 2}};
     if (!acl_permit_is_limited(c->session) ||
-        acl_permit_tells(c, command_find_row("psync", 5), 3, psync))
+        acl_permit_would_allow(c, command_find_row("psync", 5), 3, psync))
         return true;
     cmd_error(c, "NOPERM this command needs the permission to run PSYNC");
     return false;

@@ -23,7 +23,7 @@ bool acl_permit_queued(struct cmd *c);
 const char *acl_permit_called(struct engine *e, struct session *s, const struct command_row *row,
     int argc, const struct resp_arg *argv);
 /* The same, without logging (redis.acl_check_cmd). */
-bool acl_permit_tells(
+bool acl_permit_would_allow(
     const struct cmd *script, const struct command_row *row, int argc, const struct resp_arg *argv);
 
 /* Does the session's user lack any right? Loaders and the replicator have no user. */

@@ -84,7 +84,7 @@ struct cmd {
         freed_lazily; /* values that redis-server would hand to its thread for freeing (here all large ones are freed in steps) */
     bool effect_given;
     bool failed; /* an error reply was written (for statistics) */
-    /* enum cmd_popped, to put it back if the client disconnects first (unserved.h) */
+    /* enum cmd_popped, to put it back if the client disconnects first (undelivered.h) */
     uint8_t popped;
     uint8_t prepared; /* enum cmd_prepared */
     enum cmd_copy copy;

@@ -70,7 +70,7 @@ struct request_next {
 };
 
 /* Save and restore the running request, while the worker answers other clients during it
- * (worker/beside.h). */
+ * (worker/busy_script.h). */
 struct request_now request_put_aside(struct engine *e);
 void request_take_up(struct engine *e, const struct request_now *r);
 

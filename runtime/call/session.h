@@ -109,7 +109,7 @@ struct session {
     struct multi *multi;      /* the commands queued since MULTI (multi.h); NULL: not in MULTI */
     struct observing *watch;  /* keys that it watches (watch.h); NULL: none */
     struct waiting *waiting;  /* its blocked command (waiting.h); NULL: none */
-    uint64_t spent_ns;        /* the time of that command before it blocked (waited.h) */
+    uint64_t spent_ns;        /* the time of that command before it blocked (blocked_stats.h) */
     struct request_next next; /* the trace of its next request (request.h) */
     uint64_t read_at, parse_from, parse_to; /* its last input, in ticks (trace.h); 0: not noted */
     /* the traced request whose reply waits for the disk; a span of 0: none does */

@@ -203,7 +203,7 @@ clients_update(struct engine *e, struct session *s)
 {
     struct client_sh *r = s->record;
     (void)e;
-    conn_mark.renamed |= conn_mark.out != NULL; /* else the cron is calling */
+    conn_mark.text_changed |= conn_mark.out != NULL; /* else the cron is calling */
     begin_change(r);
     r->active_ms = s->last_ms;
     r->db = s->db;

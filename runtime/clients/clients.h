@@ -83,7 +83,7 @@ struct session *clients_find(const struct engine *e, uint64_t id);
 /* A copy of a record and where it stands. */
 struct client_view {
     struct client_sh copy;
-    struct client_sh *record; /* NULL: the client is between two workers (moving.h) */
+    struct client_sh *record; /* NULL: the client is between two workers (moving_clients.h) */
     unsigned worker;
 };
 /* Copies the records of all workers and of the replicator, in order of ids, except those marked to

@@ -12,7 +12,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/decimal.h"
 #include "runtime/clients/client_filter.h"
-#include "runtime/clients/moving.h"
+#include "runtime/clients/moving_clients.h"
 #include "runtime/clients/waiting.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/observe/admin_log.h"
@@ -94,7 +94,7 @@ list_clients(struct cmd *c, const struct client_filter *f)
     size_t n = 0;
     c->session->in_bytes = request_bytes(c);
     clients_update(c->engine, c->session);
-    struct client_view *all = moving_and_all(c->engine, &n);
+    struct client_view *all = moving_clients_and_all(c->engine, &n);
     int64_t now = clock_wall_ms();
     buf_init(&text);
     text.failed = !all;
@@ -153,7 +153,7 @@ kill_matching(struct cmd *c, const struct client_filter *f, const struct resp_ar
 {
     size_t n = 0;
     int64_t killed = 0;
-    struct client_view *all = moving_and_all(c->engine, &n);
+    struct client_view *all = moving_clients_and_all(c->engine, &n);
     for (size_t i = 0; all && i < n; i++) {
         const char *peer = all[i].copy.peer;
         if (f ? !client_filter_fits(f, &all[i])

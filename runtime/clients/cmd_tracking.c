@@ -10,7 +10,7 @@
 
 #include "runtime/call/cmd.h"
 #include "runtime/clients/clients.h"
-#include "runtime/clients/moving.h"
+#include "runtime/clients/moving_clients.h"
 #include "runtime/clients/tracking.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/events.h"
@@ -33,7 +33,7 @@ read_redirect(struct cmd *c, int i, struct options *o)
         cmd_error(c, "ERR A client can only redirect to a single other client");
     else if (!cmd_arg_int(c, i, &o->redirect))
         return false;
-    else if (o->redirect <= 0 || !moving_exists(c->engine, (uint64_t)o->redirect))
+    else if (o->redirect <= 0 || !moving_clients_exists(c->engine, (uint64_t)o->redirect))
         cmd_error(c, "ERR The client ID you want redirect to does not exist");
     else
         return true;

@@ -280,7 +280,7 @@ commit_counts(struct engine *e, uint64_t *end)
         return false;
     bool ok = channels_enter(e);
     for (struct topic *t = e->subscriptions->changed; t && ok; t = t->next_changed)
-        ok = channels_tell(e, t->kind, t->name, t->len, t->wanted);
+        ok = channels_set_own_count(e, t->kind, t->name, t->len, t->wanted);
     ok = ok && shm_mail_enter_own(tx); /* waits for publish_commit_unlocked */
     *end = shm_mail_end(e->region, e->slot);
     if (!ok)
@@ -359,7 +359,7 @@ subscriptions_join(struct cmd *c, enum channels_kind kind, int first, subscripti
         return false;
     }
     deliver_mail_up_to(e, end);
-    conn_mark.listened = c->argv;
+    conn_mark.subscribe_argv = c->argv;
     for (i = first; i < c->argc; i++) {
         struct subscription *it = subscription_of_argument(c, kind, i);
         if (!it->linked)
@@ -429,7 +429,7 @@ subscriptions_leave(struct cmd *c, enum channels_kind kind, int first, subscript
         return false;
     }
     deliver_mail_up_to(c->engine, end);
-    conn_mark.listened = c->argv;
+    conn_mark.subscribe_argv = c->argv;
     finish_all_leaving(c, kind, first, done);
     return true;
 }
@@ -583,7 +583,7 @@ find_or_load_topic(struct engine *e, enum channels_kind kind, const struct resp_
         return t;
     t = make_topic(e, kind, name->data, name->len);
     if (t)
-        t->told = channels_told(e, kind, name->data, name->len);
+        t->told = channels_own_count(e, kind, name->data, name->len);
     return t;
 }
 
@@ -636,7 +636,7 @@ subscriptions_resume(struct engine *e, struct session *s, enum channels_kind kin
 }
 
 bool
-subscriptions_are_told(const struct session *s)
+subscriptions_are_recorded(const struct session *s)
 {
     for (unsigned kind = 0; kind < SESSION_KINDS; kind++)
         for (const struct subscription *it = s->listens[kind].first; it; it = it->own_next)

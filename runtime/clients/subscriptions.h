@@ -50,7 +50,7 @@ typedef void subscriptions_pattern_fn(void *arg, const char *pattern, size_t len
 void subscriptions_matching(const struct engine *e, const char *channel, size_t len,
     subscriptions_pattern_fn *fn, void *arg);
 
-/* ---- saving and restoring (saved.h) ---- */
+/* ---- saving and restoring (saved_session.h) ---- */
 
 struct resp_out;
 /* Writes requests that restore the session's subscriptions. */
@@ -68,7 +68,7 @@ bool subscriptions_resume(struct engine *e, struct session *s, enum channels_kin
     bool listens, int argc, const struct resp_arg *argv);
 /* Has the region counted this worker's subscribers all the time, for each name of the session? If
  * not, the session may have missed messages. */
-bool subscriptions_are_told(const struct session *s);
+bool subscriptions_are_recorded(const struct session *s);
 
 /* Regular work: retries updates of the region that failed for lack of memory, and corrects the
  * counts of predecessors. */

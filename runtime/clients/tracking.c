@@ -148,7 +148,7 @@ tracking_deliver(struct engine *e, const char *bytes, size_t len)
 }
 
 void
-tracking_tell(struct engine *e)
+tracking_send_invalidations(struct engine *e)
 {
     struct buf *b = e->tracking ? &e->tracking->letters : NULL;
     if (!b || (b->len == 0 && !buf_failed(b)))
@@ -165,7 +165,7 @@ tracking_tell(struct engine *e)
 }
 
 void
-tracking_told_all(struct engine *e)
+tracking_mail_is_done(struct engine *e)
 {
     if (e->tracking)
         e->cached->heard = e->cached->changes;
@@ -228,14 +228,14 @@ tracking_end(struct engine *e, struct session *s)
     if (t->prefixes.count == 0)
         interest_set(e, &interest_shared(e->control)->broadcast, false);
     if (--t->clients == 0) { /* no client needs the listed keys any more */
-        tracking_rest(e);
+        tracking_clear_if_unused(e);
         cached_forget_all(e);
     }
     publish_counts(e);
 }
 
 void
-tracking_rest(struct engine *e)
+tracking_clear_if_unused(struct engine *e)
 {
     if (e->tracking->clients == 0 && !e->tracking->redirect.orphans)
         interest_set(e, &interest_shared(e->control)->tracking, false);

@@ -42,21 +42,21 @@ bool tracking_begin(struct engine *e, struct session *s, uint32_t flags);
 void tracking_end(struct engine *e, struct session *s);
 /* Clears this worker's tracking bit, if no client tracks and the predecessor's redirect targets are
  * notified. */
-void tracking_rest(struct engine *e);
+void tracking_clear_if_unused(struct engine *e);
 
 /* Handles MAIL_CHANGED. */
 void tracking_deliver(struct engine *e, const char *bytes, size_t len);
 /* Sends the invalidations for the delivered mail. They follow the replies for blocked clients that
  * came with it. */
-void tracking_tell(struct engine *e);
+void tracking_send_invalidations(struct engine *e);
 /* All waiting mail is handled. No transaction is running. */
-void tracking_told_all(struct engine *e);
+void tracking_mail_is_done(struct engine *e);
 /* Tells all clients to forget everything, as when MAIL_CHANGED has found the mailbox full. */
 void tracking_forget_all(struct engine *e);
 /* Sends an invalidation to a session. `keys` is a RESP array; len 0: all keys. */
 void tracking_push(struct engine *e, struct session *s, const char *keys, size_t len);
 
-/* ---- saving and restoring (saved.h) ---- */
+/* ---- saving and restoring (saved_session.h) ---- */
 
 /* Writes a tracking session's options as a request. */
 #define TRACKING_SAVED "TRACKING"

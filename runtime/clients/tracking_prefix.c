@@ -254,7 +254,7 @@ invalidate_prefix(
 }
 
 void
-tracking_prefix_tell(struct engine *e)
+tracking_prefix_send(struct engine *e)
 {
     struct tracking_prefixes *p = e->tracking ? &e->tracking->prefixes : NULL;
     size_t n = 0;

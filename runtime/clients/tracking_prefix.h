@@ -37,7 +37,7 @@ void tracking_prefix_each(const struct tracking_prefixes *p, const struct sessio
 void tracking_prefix_changed(
     struct tracking_prefixes *p, unsigned db, const char *key, size_t klen, uint64_t client);
 /* Sends the keys that have changed since the last call. */
-void tracking_prefix_tell(struct engine *e);
+void tracking_prefix_send(struct engine *e);
 void tracking_prefix_close(struct tracking_prefixes *p);
 
 #endif

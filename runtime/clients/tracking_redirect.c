@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "runtime/clients/clients.h"
-#include "runtime/clients/moving.h"
+#include "runtime/clients/moving_clients.h"
 #include "runtime/clients/tracking.h"
 #include "lib/resp/resp_write.h"
 #include "runtime/server/control.h"
@@ -106,7 +106,7 @@ find_worker(struct engine *e, uint64_t client)
 static bool
 is_between_workers(struct engine *e, uint64_t client)
 {
-    return find_worker(e, client).generation == 0 && moving_exists(e, client);
+    return find_worker(e, client).generation == 0 && moving_clients_exists(e, client);
 }
 
 static void
@@ -121,7 +121,7 @@ handle_missing_target(struct engine *e, uint64_t origin, uint64_t target)
         tracking_redirect_push(e, s, "", 0);
         return;
     }
-    if (!(s->flags & SESSION_REDIRECT_BROKEN) && moving_exists(e, target)) {
+    if (!(s->flags & SESSION_REDIRECT_BROKEN) && moving_clients_exists(e, target)) {
         const struct redirect_message again = {.what = REDIRECT_AGAIN,
             .to = shm_mail_address(e->region, e->slot),
             .origin = origin,
@@ -223,13 +223,13 @@ close_if_redirecting(void *arg, struct hashed_node *n)
 }
 
 void
-tracking_redirect_go(struct engine *e)
+tracking_redirect_flush(struct engine *e)
 {
     struct tracking_redirect *r = e->tracking ? &e->tracking->redirect : NULL;
     struct buf *b = r ? &r->waiting : NULL;
     if (r && r->orphans && notify_orphaned_targets(e)) {
         r->orphans = false;
-        tracking_rest(e);
+        tracking_clear_if_unused(e);
     }
     if (b && buf_failed(b)) {
         buf_clear(b, 0);

@@ -31,7 +31,7 @@ bool tracking_redirect_to(struct engine *e, struct session *s, uint64_t client);
 void tracking_redirect_push(
     struct engine *e, const struct session *s, const char *keys, size_t len);
 /* Forwards the queued messages. Call it after the replies are sent. */
-void tracking_redirect_go(struct engine *e);
+void tracking_redirect_flush(struct engine *e);
 /* Handle MAIL_HANDED_ON, and the mark that it sets in a full mailbox. */
 void tracking_redirect_deliver(struct engine *e, const char *bytes, size_t len);
 void tracking_redirect_forget_all(struct engine *e);

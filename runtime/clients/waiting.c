@@ -13,8 +13,8 @@
 #include "runtime/call/command_table.h"
 #include "runtime/clients/clients.h"
 #include "runtime/clients/observing.h"
-#include "runtime/clients/unserved.h"
-#include "runtime/clients/waited.h"
+#include "runtime/clients/undelivered.h"
+#include "runtime/clients/blocked_stats.h"
 #include "runtime/connections/conn_table.h"
 #include "runtime/exec/exec_cluster.h"
 #include "runtime/exec/own_write.h"
@@ -37,7 +37,7 @@ struct waiting {
     bool is_resumed; /* it began to wait with an earlier worker */
     int64_t start_ns, timeout_ms;
     int64_t look_ms, every_ms; /* until the next check of its keys, and between checks; 0: none */
-    struct waited *request;
+    struct blocked_stats *request;
     waiting_reply_fn *reply; /* replies at the timeout; NULL: a null reply */
     struct buf pins;         /* each a struct pin, and then its bytes */
 };
@@ -121,7 +121,7 @@ waiting_begin(struct cmd *c, int64_t timeout_ms)
     }
     unsigned cell = find_free_cell(c->engine);
     struct waiting *w = cell < WAIT_MOST ? calloc(1, sizeof *w) : NULL;
-    struct waited *request = w ? waited_begin(c) : NULL;
+    struct blocked_stats *request = w ? blocked_stats_begin(c) : NULL;
     if (!request) {
         free(w);
         refuse_to_block(c);
@@ -320,7 +320,7 @@ free_wait(struct engine *e, struct session *s)
     struct observing *keys = w->keys;
     *(volatile uint64_t *)wait_cell(e, e->slot, w->cell) = 0;
     e->exec.waiters[w->cell] = NULL;
-    waited_free(w->request);
+    blocked_stats_free(w->request);
     buf_destroy(&w->pins);
     free(w);
     s->waiting = NULL;
@@ -421,7 +421,7 @@ static bool
 is_forbidden(struct engine *e, struct session *s, uint64_t position, char error[WAITING_ERROR_MAX])
 {
     _Static_assert(ACL_PERMIT_ERROR_MAX <= WAITING_ERROR_MAX, "room for the error");
-    const struct waited *request = s->waiting->request;
+    const struct blocked_stats *request = s->waiting->request;
     (void)position;
     const struct command_request q = {
         request->row, request->argc, request->argv, s->db, e->region->databases};
@@ -481,7 +481,7 @@ waiting_has_gone(const struct session *s)
 }
 
 uint64_t
-waiting_letter(const char *bytes, bool *comes_back)
+waiting_name_in_message(const char *bytes, bool *comes_back)
 {
     struct wait_letter head;
     memcpy(&head, bytes, sizeof head);
@@ -505,7 +505,7 @@ has_left(const struct engine *e, const struct wait_letter *head)
 }
 
 bool
-waiting_is_in_vain(const struct engine *e, const char *bytes)
+waiting_must_put_back(const struct engine *e, const char *bytes)
 {
     struct wait_letter head;
     memcpy(&head, bytes, sizeof head);
@@ -518,7 +518,7 @@ waiting_take_back(struct engine *e, const char *bytes, size_t len, uint64_t plac
 {
     struct wait_letter head;
     memcpy(&head, bytes, sizeof head);
-    unserved_keep(e, head.popped, head.db, place, bytes + sizeof head, len - sizeof head);
+    undelivered_keep(e, head.popped, head.db, place, bytes + sizeof head, len - sizeof head);
 }
 
 static void
@@ -532,7 +532,7 @@ deliver_reply(struct engine *e, const char *bytes, size_t len, bool gone)
     if (!s)
         return;
     if (!gone)
-        waited_end(e, s, s->waiting->request, head.ns);
+        blocked_stats_end(e, s, s->waiting->request, head.ns);
     if (head.unblocked) {
         char error[WAITING_ERROR_MAX] = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
         if (head.unblocked == WAIT_UNBLOCKED_KEY_LEFT)

@@ -22,8 +22,8 @@
  *   - If the client's worker dies before the commit, the commit is refused, and the command runs
  *     again without the client.
  *   - If a worker reads its mail and finds that the client has left or was killed, it puts the data
- *     back (unserved.h). So does the successor of a worker that died before it read its mail, also
- *     if the whole server died.
+ *     back (undelivered.h). So does the successor of a worker that died before it read its mail,
+ *     also if the whole server died.
  * Nobody knows whether a client reads a reply that the kernel has accepted. If the client's machine
  * fails then, the data are lost.
  *
@@ -70,10 +70,10 @@ void waiting_deliver(struct engine *e, const char *bytes, size_t len);
 bool waiting_deliver_if_there(struct engine *e, const char *bytes, size_t len);
 /* Returns the wait that such mail is for (waiting_name). *comes_back: the popped data can be put
  * back. */
-uint64_t waiting_letter(const char *bytes, bool *comes_back);
+uint64_t waiting_name_in_message(const char *bytes, bool *comes_back);
 /* Were data popped for a client that has gone, so that they must be put back? */
-bool waiting_is_in_vain(const struct engine *e, const char *bytes);
-/* Queues them for that; they lie at this place of the mailbox (unserved_keep). */
+bool waiting_must_put_back(const struct engine *e, const char *bytes);
+/* Queues them for that; they lie at this place of the mailbox (undelivered_keep). */
 void waiting_take_back(struct engine *e, const char *bytes, size_t len, uint64_t place);
 /* Any process: the client of this wait (waiting_name) is to be closed, so nobody serves it any
  * more. */

@@ -74,7 +74,7 @@ cmd_watch(struct cmd *c)
         return;
     }
     /* A saved list must never lack a key: it is written again, or left out once it is too long. */
-    conn_mark.changed = conn_mark.renamed = true;
+    conn_mark.changed = conn_mark.text_changed = true;
     unsigned i = 0, before = watched_count(c->session);
     const uint64_t request = c->session->record ? c->session->record->commands : 0;
     if (c->session->watch && c->session->watch->request != request) /* else it is running again */
@@ -163,7 +163,7 @@ void
 watch_keep_saved(struct session *s)
 {
     s->watch->saved = true;
-    conn_mark.renamed = true;
+    conn_mark.text_changed = true;
 }
 
 void

@@ -5,7 +5,7 @@
  * of its commands, and reads the marks, so its decision stays true until it has committed. A key
  * expires without a writer, so EXEC also checks the time.
  *
- * A client that moves to an offload worker takes the list of its keys along (saved.h). Its
+ * A client that moves to an offload worker takes the list of its keys along (saved_session.h). Its
  * observers stay in place, so they miss no change, and they keep the name of the worker that ran
  * the first WATCH. If the client is killed between two workers, they remain until that worker ends.
  *

@@ -17,13 +17,13 @@ struct conn_mark {
     const struct buf *out; /* its connection's replies; NULL: no successor could continue it */
     struct conn_sh *conn;
     uint32_t fd;
-    uint32_t done;                   /* where the request ends */
-    uint32_t base;                   /* position of the first byte in `out` */
-    unsigned note;                   /* which of the journal's two notes was written last */
-    bool quiet;                      /* CLIENT REPLY: the reply will be discarded */
-    bool changed;                    /* it may have changed the session, */
-    bool renamed;                    /* or the session's saved text, */
-    const struct resp_arg *listened; /* or its subscriptions, by these arguments; or NULL */
+    uint32_t done;                         /* where the request ends */
+    uint32_t base;                         /* position of the first byte in `out` */
+    unsigned note;                         /* which of the journal's two notes was written last */
+    bool quiet;                            /* CLIENT REPLY: the reply will be discarded */
+    bool changed;                          /* it may have changed the session, */
+    bool text_changed;                     /* or the session's saved text, */
+    const struct resp_arg *subscribe_argv; /* or its subscriptions, by these arguments; or NULL */
 };
 extern struct conn_mark conn_mark;
 

@@ -46,7 +46,7 @@ sessions_at(size_t conns)
 }
 
 static size_t
-pieces_at(size_t conns)
+buffers_at(size_t conns)
 {
     return sessions_at(conns) + to_page(2 * conns * sizeof *table.session);
 }
@@ -55,7 +55,7 @@ pieces_at(size_t conns)
 static size_t
 tls_at(size_t conns)
 {
-    return pieces_at(conns) + SHM_SLOTS_MAX * (size_t)CONN_PIECES * CONN_PIECE_BYTES;
+    return buffers_at(conns) + SHM_SLOTS_MAX * (size_t)CONN_BUFFERS * CONN_BUFFER_BYTES;
 }
 
 static size_t
@@ -73,7 +73,7 @@ transits_at(size_t conns)
 static size_t
 spills_at(size_t conns)
 {
-    return transits_at(conns) + conns * CONN_TRANSITS * CONN_PIECE_BYTES;
+    return transits_at(conns) + conns * CONN_TRANSITS * CONN_BUFFER_BYTES;
 }
 
 static size_t
@@ -133,7 +133,7 @@ map_for_worker(size_t at, size_t n)
 static bool
 map_table(int file, size_t conns)
 {
-    void *p = map_part(file, 0, pieces_at(conns));
+    void *p = map_part(file, 0, buffers_at(conns));
     if (!p)
         return false;
     table.head = table.seen = p;
@@ -157,8 +157,8 @@ conn_table_make(unsigned conns, unsigned workers)
         .version = CONN_TABLE_VERSION,
         .conns = conns,
         .workers = workers,
-        .pieces = CONN_PIECES,
-        .piece_bytes = CONN_PIECE_BYTES};
+        .buffers = CONN_BUFFERS,
+        .buffer_bytes = CONN_BUFFER_BYTES};
     return true;
 }
 
@@ -167,7 +167,7 @@ read_head(int file, struct conn_table_sh *head)
 {
     return pread(file, head, sizeof *head, 0) == (ssize_t)sizeof *head &&
         head->magic == CONN_TABLE_MAGIC && head->version == CONN_TABLE_VERSION &&
-        head->pieces == CONN_PIECES && head->piece_bytes == CONN_PIECE_BYTES;
+        head->buffers == CONN_BUFFERS && head->buffer_bytes == CONN_BUFFER_BYTES;
 }
 
 bool
@@ -227,7 +227,7 @@ conn_table_leave(bool looks_on)
     if (!table.head)
         return;
     if (!looks_on) {
-        munmap(table.head, pieces_at(table.head->conns));
+        munmap(table.head, buffers_at(table.head->conns));
         table.seen = NULL;
     }
     close(table.file);
@@ -303,11 +303,11 @@ conn_table_wipe(int fd)
 }
 
 char *
-conn_table_pieces(unsigned slot)
+conn_table_buffers(unsigned slot)
 {
-    size_t bytes = (size_t)CONN_PIECES * CONN_PIECE_BYTES;
+    size_t bytes = (size_t)CONN_BUFFERS * CONN_BUFFER_BYTES;
     xassert(slot < SHM_SLOTS_MAX - 1);
-    const size_t first = roundup(pieces_at(table.head->conns), machine_page());
+    const size_t first = roundup(buffers_at(table.head->conns), machine_page());
     return map_for_worker(first + slot * bytes, bytes);
 }
 
@@ -315,7 +315,7 @@ off_t
 conn_table_transit(int fd, enum conn_transit part)
 {
     size_t number = (size_t)fd * CONN_TRANSITS + part;
-    return (off_t)(transits_at(table.head->conns) + number * CONN_PIECE_BYTES);
+    return (off_t)(transits_at(table.head->conns) + number * CONN_BUFFER_BYTES);
 }
 
 off_t
@@ -376,9 +376,9 @@ conn_table_accept(int listener, struct sockaddr_storage *peer, socklen_t *len, b
     _Atomic uint32_t *accepts = &own->accepts;
     uint32_t before = atomic_load_explicit(accepts, memory_order_relaxed);
     /* Release: the second store follows the record's. A system call lies between the first store
-     * and the accept that it announces. Pairs with worker/strays.c. */
+     * and the accept that it announces. Pairs with worker/orphan_sockets.c. */
     atomic_store_explicit(
-        &own->kind, tls ? CONN_STRAY_TLS : CONN_STRAY_CLEAR, memory_order_relaxed);
+        &own->kind, tls ? CONN_ORPHAN_TLS : CONN_ORPHAN_CLEAR, memory_order_relaxed);
     atomic_store_explicit(accepts, before + 1, memory_order_release);
     SHM_POINT();
     int fd = accept4(listener, (struct sockaddr *)peer, len, flags), error = errno;

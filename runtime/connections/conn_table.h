@@ -54,7 +54,7 @@ enum conn_state {
     CONN_FREE,    /* not a client's, or not recorded yet */
     CONN_OWN,     /* a worker's own descriptor */
     CONN_NEW,     /* accepted; nothing was read */
-    CONN_PASSED,  /* the same, on its way to another worker (handed.h) */
+    CONN_PASSED,  /* the same, on its way to another worker (handoff.h) */
     CONN_OPEN,    /* served */
     CONN_CLOSING, /* its worker closes it, or has just done so */
     CONN_MOVED,   /* at rest, on its way from one worker to another (worker/moves.h) */
@@ -95,7 +95,7 @@ struct conn_sh {
     _Atomic uint32_t deaths;  /* and how many were killed there */
     _Atomic uint32_t killed;  /* C: last bits of the id of a client to be closed (CLIENT KILL) */
     /* message : 32 | made : 32. Its replies ended there before it got this message of its worker's
-     * mailbox (conn_letter). */
+     * mailbox (conn_message_id). */
     _Atomic uint64_t heard;
 };
 _Static_assert(sizeof(struct conn_sh) == 64, "a cache line");
@@ -104,7 +104,7 @@ _Static_assert(sizeof(struct conn_sh) == 64, "a cache line");
 /* Distinguishes the message at this place in a mailbox (shm_mail_front) from the one before; never
  * 0. Places are multiples of 8, and a message takes at least 16 bytes. */
 static inline uint32_t
-conn_letter(uint64_t place)
+conn_message_id(uint64_t place)
 {
     return (uint32_t)(place / 8) | 1;
 }
@@ -134,9 +134,9 @@ struct conn_session_sh {
     /* The length of the text: the names of user and client, each with a NUL, then requests that
      * restore the rest of the session. */
     uint32_t bytes;
-    uint32_t piece; /* the text's shared buffer + 1; 0: the text lies here */
-    uint32_t marks; /* enum conn_session_mark */
-    uint64_t wait;  /* what the client waits for, or has waited for last (waiting_name) */
+    uint32_t text_buffer; /* the text's shared buffer + 1; 0: the text lies here */
+    uint32_t marks;       /* enum conn_session_mark */
+    uint64_t wait;        /* what the client waits for, or has waited for last (waiting_name) */
     union {
         char text[CONN_TEXT_MAX];
         struct {
@@ -168,7 +168,7 @@ struct conn_tls_sh {
     struct conn_tls_way_sh way_in[2], way_out[2];
 };
 
-enum conn_stray { CONN_STRAY_NONE, CONN_STRAY_CLEAR, CONN_STRAY_TLS };
+enum conn_orphan { CONN_ORPHAN_NONE, CONN_ORPHAN_CLEAR, CONN_ORPHAN_TLS };
 
 /* The state of one worker slot; the last one is the master's. */
 struct conn_slot_sh {
@@ -178,12 +178,12 @@ struct conn_slot_sh {
     _Atomic uint32_t crashed;         /* 1: the owner died of a fault of its own */
     _Atomic uint32_t crashes;         /* such deaths since */
     _Atomic int64_t crashes_ms;       /* then; monotonic */
-    _Atomic uint32_t kind;            /* of the port from which it accepts: enum conn_stray */
-    _Atomic uint32_t strays;          /* the same for an orphaned socket that is not found yet */
+    _Atomic uint32_t kind;            /* of the port from which it accepts: enum conn_orphan */
+    _Atomic uint32_t orphan_kind;     /* the same for an orphaned socket that is not found yet */
     _Atomic uint32_t tries;           /* successors that died before they served */
     _Atomic uint32_t crash_asked;     /* C: with crash points, the next owner dies after so many */
     /* made : 32 | done : 32, as they will be once the early reply is sent completely
-     * (worker/early.h). */
+     * (worker/early_reply.h). */
     _Atomic uint64_t early;
     _Atomic uint32_t early_of; /* that reply's descriptor + 1; 0: there is none */
 };
@@ -197,7 +197,7 @@ struct conn_table_sh {
     uint32_t magic, version;
     uint32_t conns;   /* records: one for each number that a descriptor can have */
     uint32_t workers; /* so many have shared buffers */
-    uint32_t pieces, piece_bytes;
+    uint32_t buffers, buffer_bytes;
     _Atomic uint32_t highest; /* no number above it was ever in the table; raised only */
     _Atomic uint32_t
         deaths_ms; /* C: builds with crash points: each new worker dies after so much work */
@@ -205,8 +205,8 @@ struct conn_table_sh {
 };
 
 /* This is address space: only touched pages take memory. */
-#define CONN_PIECE_BYTES (2u << 20)
-#define CONN_PIECES 2048u
+#define CONN_BUFFER_BYTES (2u << 20)
+#define CONN_BUFFERS 2048u
 
 /* In place of a shared buffer's number: the replies lie in private memory, and have a copy that is
  * complete up to the word's position (worker/progress.h). */
@@ -275,13 +275,13 @@ struct conn_tls_sh *conn_table_tls(int fd);
 /* Wipes the connection's TLS keys, so that no other worker can continue it. */
 void conn_table_wipe(int fd);
 /* Maps the memory of a slot's shared buffers; NULL: errno. */
-char *conn_table_pieces(unsigned slot);
-/* Where in the table's file such bytes of a connection lie: CONN_PIECE_BYTES, without memory at
+char *conn_table_buffers(unsigned slot);
+/* Where in the table's file such bytes of a connection lie: CONN_BUFFER_BYTES, without memory at
  * first. */
 off_t conn_table_transit(int fd, enum conn_transit part);
 /* The same for the copy of its replies: CONN_SPILL_BYTES. */
 off_t conn_table_spill(int fd);
-/* The same for a transit of more than CONN_PIECE_BYTES: CONN_SPILL_BYTES. */
+/* The same for a transit of more than CONN_BUFFER_BYTES: CONN_SPILL_BYTES. */
 off_t conn_table_large_transit(int fd, enum conn_transit part);
 int conn_table_highest(void);
 

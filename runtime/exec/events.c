@@ -50,7 +50,7 @@ events_tell(struct engine *e, unsigned db, const char *key, size_t klen, const c
 {
     char head[CHANNEL_HEAD_MAX];
     /* A writer changes the key and then checks for subscribers; a subscriber registers in the
-     * region and then reads the key. Pairs with the lock that channels_tell is called under. */
+     * region and then reads the key. Pairs with the lock that channels_set_own_count is called under. */
     atomic_thread_fence(memory_order_seq_cst);
     if (e->exec.events & EVENTS_BY_KEY) {
         snprintf(head, sizeof head, "__keyspace@%u__:", db);

@@ -35,7 +35,7 @@ reply_error(struct cmd *c, const struct buf *text)
 static void
 call_function(struct cmd *c, bool read_only)
 {
-    struct script_what what = {
+    struct script_invocation what = {
         .read_only = read_only, .libraries = function_store_version(c->engine)};
     struct functions *f = functions_of(c);
     if (!f)
@@ -163,7 +163,7 @@ cmd_function_load(struct cmd *c)
     } else {
         f->version = 0; /* the store has yet to get it */
         if (!refuses_name(c, l) && enter_at_version(c, version) && store_library(c, l)) {
-            functions_keep_up(c->engine);
+            functions_mark_current(c->engine);
             c->dirty++;
             resp_out_bulk_str(c->out, l->name);
         }
@@ -186,7 +186,7 @@ cmd_function_delete(struct cmd *c)
         struct function_library *l = function_set_library(set, cmd_arg(c, 2), cmd_arg_len(c, 2));
         if (found && l) /* no set has the receipts */
             function_set_remove(set, l);
-        functions_keep_up(c->engine);
+        functions_mark_current(c->engine);
     }
     if (!found) {
         cmd_error(c, "ERR Library not found");

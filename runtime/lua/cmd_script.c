@@ -47,7 +47,7 @@ store_script(struct cmd *c, const char sha[SCRIPT_SHA])
 static void
 run_eval(struct cmd *c, bool by_sha, bool read_only)
 {
-    struct script_what what = {.eval = true, .read_only = read_only};
+    struct script_invocation what = {.eval = true, .read_only = read_only};
     if (c->session->flags & SESSION_DEBUGS) {
         cmd_error(c,
             "ERR there is no debugger, so the script did not run (SCRIPT DEBUG NO runs scripts "

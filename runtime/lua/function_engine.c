@@ -12,7 +12,7 @@ static void
 report_functions(struct engine *e)
 {
     if (e->functions)
-        script_engine_tell(e, &e->functions->script);
+        script_engine_report(e, &e->functions->script);
 }
 
 static void
@@ -28,7 +28,7 @@ on_transaction_undone(struct cmd *c)
 {
     if (!c->engine->functions)
         return;
-    script_engine_unsay(c, &c->engine->functions->script);
+    script_engine_drop_notes(c, &c->engine->functions->script);
     functions_undone(c->engine);
 }
 
@@ -191,7 +191,7 @@ functions_current(struct engine *e)
 }
 
 void
-functions_keep_up(struct engine *e)
+functions_mark_current(struct engine *e)
 {
     e->functions->version = function_store_version(e);
     e->functions->changed = true;

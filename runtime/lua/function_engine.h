@@ -33,7 +33,7 @@ void functions_tidy(struct engine *e);
 struct function_set *functions_current(struct engine *e);
 /* A command has changed that set and the store alike, and holds the store's locks. So the set need
  * not be read again. */
-void functions_keep_up(struct engine *e);
+void functions_mark_current(struct engine *e);
 /* Its transaction was undone. */
 void functions_undone(struct engine *e);
 /* How many functions there are; 0 while data are loaded. */

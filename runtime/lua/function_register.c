@@ -221,7 +221,7 @@ run_text(lua_State *lua)
     lua_insert(lua, 1);
     lua_call(lua, 0, 0);
     script_vm_push_globals(lua);
-    script_view_turn(lua);
+    script_view_retarget(lua);
     return 0;
 }
 

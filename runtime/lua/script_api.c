@@ -439,7 +439,7 @@ redis_acl_check_cmd(lua_State *lua)
         row = command_find_sub(row, argv[1].data, argv[1].len);
     if (!row || !command_takes(row, argc))
         return raise_error(lua, "Invalid command passed to redis.acl_check_cmd()");
-    lua_pushboolean(lua, acl_permit_tells(run->block.outer, row, argc, argv));
+    lua_pushboolean(lua, acl_permit_would_allow(run->block.outer, row, argc, argv));
     return 1;
 }
 

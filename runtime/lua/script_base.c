@@ -9,7 +9,7 @@
 /* ---- tables and their views ------------------------------------------------------------------ */
 
 void
-script_base_look_behind(lua_State *lua)
+script_base_unwrap_view(lua_State *lua)
 {
     luaL_checktype(lua, 1, LUA_TTABLE);
     if (script_view_open(lua, 1))
@@ -30,7 +30,7 @@ script_base_refuse_view(lua_State *lua)
 static int
 base_next(lua_State *lua)
 {
-    script_base_look_behind(lua);
+    script_base_unwrap_view(lua);
     lua_settop(lua, 2);
     if (lua_next(lua, 1))
         return 2;
@@ -61,7 +61,7 @@ base_pairs(lua_State *lua)
 static int
 base_rawget(lua_State *lua)
 {
-    script_base_look_behind(lua);
+    script_base_unwrap_view(lua);
     luaL_checkany(lua, 2);
     lua_settop(lua, 2);
     lua_rawget(lua, 1);
@@ -245,7 +245,7 @@ base_xpcall(lua_State *lua)
         lua_pushcclosure(lua, handle_error, 1);
         lua_replace(lua, 2);
     }
-    return script_behind_call(lua);
+    return script_call_wrapped(lua);
 }
 
 static const luaL_Reg functions[] = {
@@ -269,6 +269,6 @@ script_base_open(lua_State *lua)
     lua_getfield(lua, -2, "next");
     lua_pushcclosure(lua, base_pairs, 2);
     lua_setfield(lua, -2, "pairs");
-    script_behind_put(lua, "xpcall", base_xpcall);
+    script_wrap_function(lua, "xpcall", base_xpcall);
     lua_pop(lua, 1);
 }

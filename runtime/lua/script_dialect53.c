@@ -55,7 +55,7 @@ string_rep(lua_State *lua)
     (void)luaL_checklstring(lua, 1, &len);
     (void)luaL_optlstring(lua, 3, "", &between);
     if (len + between > 0)
-        return script_behind_call(lua);
+        return script_call_wrapped(lua);
     (void)luaL_checkinteger(lua, 2);
     lua_pushliteral(lua, "");
     return 1;
@@ -69,7 +69,7 @@ script_dialect_open(lua_State *lua)
     script_libs_open(lua, libraries, removed);
     script_base_open(lua);
     lua_getglobal(lua, LUA_STRLIBNAME);
-    script_behind_put(lua, "rep", string_rep);
+    script_wrap_function(lua, "rep", string_rep);
     lua_pop(lua, 1);
     script_libs_add(lua);
     if (luaL_loadstring(lua, old_names) != LUA_OK)

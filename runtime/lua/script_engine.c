@@ -21,7 +21,7 @@
 static void
 report_scripts(struct engine *e)
 {
-    script_engine_tell(e, e->scripts);
+    script_engine_report(e, e->scripts);
 }
 
 static void
@@ -36,7 +36,7 @@ static void
 on_transaction_undone(struct cmd *c)
 {
     if (c->engine->scripts)
-        script_engine_unsay(c, c->engine->scripts);
+        script_engine_drop_notes(c, c->engine->scripts);
 }
 
 static void
@@ -208,7 +208,7 @@ script_engine_close(struct engine *e)
 }
 
 void
-script_engine_tell(struct engine *e, struct script_engine *s)
+script_engine_report(struct engine *e, struct script_engine *s)
 {
     if (!s)
         return;
@@ -234,7 +234,7 @@ script_engine_mark(const struct engine *e, struct script_engine *s)
 }
 
 void
-script_engine_unsay(const struct cmd *c, struct script_engine *s)
+script_engine_drop_notes(const struct cmd *c, struct script_engine *s)
 {
     if (!c->runs_others || s->block != c->engine->exec.blocks)
         return;

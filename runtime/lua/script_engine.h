@@ -94,12 +94,12 @@ int script_engine_load(struct script_engine *s, enum script_version asked, const
 bool script_engine_make_room(struct script_engine *s);
 /* Writes what scripts gave to redis.log, and counts what they called. No lock is held. NULL: none
  * ever ran. */
-void script_engine_tell(struct engine *e, struct script_engine *s);
+void script_engine_report(struct engine *e, struct script_engine *s);
 /* Marks where the running transaction's lines and calls begin, unless that is marked already. It
  * may run one script, or several in EXEC. */
 void script_engine_mark(const struct engine *e, struct script_engine *s);
 /* The command's transaction was undone: drops its lines and calls. */
-void script_engine_unsay(const struct cmd *c, struct script_engine *s);
+void script_engine_drop_notes(const struct cmd *c, struct script_engine *s);
 /* The function of a text, which is compiled if it must be. NULL: an error was replied. */
 struct script_compiled *script_engine_compile(
     struct cmd *c, struct script_engine *s, const char sha[SCRIPT_SHA], const char *text, size_t n);

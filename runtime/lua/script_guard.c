@@ -26,7 +26,7 @@ string_search(lua_State *lua)
         return luaL_error(lua, "pattern too complex");
     if (lua_type(lua, 1) == LUA_TSTRING && lua_objlen(lua, 1) > LONG_SUBJECT)
         script_vm_look(lua);
-    return script_behind_call(lua);
+    return script_call_wrapped(lua);
 }
 
 /* The library appends piece by piece, also empty ones, and checks memory only as it goes. */
@@ -45,7 +45,7 @@ string_rep(lua_State *lua)
         lua_pushliteral(lua, "not enough memory");
         return lua_error(lua);
     }
-    return script_behind_call(lua);
+    return script_call_wrapped(lua);
 }
 
 /* The library counts the results in an int, and its compiler may drop the check for an overflow
@@ -78,14 +78,14 @@ table_insert(lua_State *lua)
             return lua_error(lua);
         }
     }
-    return script_behind_call(lua);
+    return script_call_wrapped(lua);
 }
 
 static int
 table_foreach(lua_State *lua)
 {
-    script_base_look_behind(lua);
-    return script_behind_call(lua);
+    script_base_unwrap_view(lua);
+    return script_call_wrapped(lua);
 }
 
 static const struct {
@@ -107,7 +107,7 @@ script_guard_open(lua_State *lua)
 {
     for (size_t i = 0; i < sizeof guards / sizeof guards[0]; i++) {
         lua_getglobal(lua, guards[i].library);
-        script_behind_put(lua, guards[i].name, guards[i].function);
+        script_wrap_function(lua, guards[i].name, guards[i].function);
         lua_pop(lua, 1);
     }
     lua_pushcfunction(lua, base_unpack);

@@ -152,7 +152,7 @@ encode_long(lua_State *lua)
     script_vm_keep(lua, &long_text);
     bool kept = keep_buffer(lua, true);
     lua_settop(lua, 1);
-    int results = script_behind_call(lua);
+    int results = script_call_wrapped(lua);
     lua_pushvalue(lua, lua_upvalueindex(KEEP_BUFFER));
     keep_buffer(lua, false);
     if (kept)
@@ -166,11 +166,11 @@ json_encode(lua_State *lua)
 {
     struct measure m = {.lua = lua};
     if (lua_gettop(lua) != 1)
-        return script_behind_call(lua);
+        return script_call_wrapped(lua);
     measure_value(&m, 1);
     if (m.bytes > BYTES_MAX)
         return luaL_error(lua, "Cannot serialise, the text would be too long");
-    int results = m.bytes > BYTES_KEPT ? encode_long(lua) : script_behind_call(lua);
+    int results = m.bytes > BYTES_KEPT ? encode_long(lua) : script_call_wrapped(lua);
     if (m.has_empty_array)
         script_json_array_restore(lua);
     return results;
@@ -185,7 +185,7 @@ json_max_depth(lua_State *lua)
 {
     if (!lua_isnoneornil(lua, 1))
         luaL_argcheck(lua, luaL_checknumber(lua, 1) <= LEVELS_MAX, 1, "at most 8000 levels");
-    return script_behind_call(lua);
+    return script_call_wrapped(lua);
 }
 #endif
 
@@ -203,8 +203,8 @@ put_functions(lua_State *lua)
     lua_setfield(lua, library, "encode");
     script_json_array_open(lua);
 #if LUA_VERSION_NUM >= 503
-    script_behind_put(lua, "decode_max_depth", json_max_depth);
-    script_behind_put(lua, "encode_max_depth", json_max_depth);
+    script_wrap_function(lua, "decode_max_depth", json_max_depth);
+    script_wrap_function(lua, "encode_max_depth", json_max_depth);
 #endif
 }
 
@@ -212,7 +212,7 @@ static int
 json_new(lua_State *lua)
 {
     lua_settop(lua, 0);
-    script_behind_call(lua);
+    script_call_wrapped(lua);
     put_functions(lua);
     return 1;
 }
@@ -222,6 +222,6 @@ script_json_open(lua_State *lua)
 {
     lua_getglobal(lua, "cjson");
     put_functions(lua);
-    script_behind_put(lua, "new", json_new);
+    script_wrap_function(lua, "new", json_new);
     lua_pop(lua, 1);
 }

@@ -22,7 +22,7 @@
 #define ARRAY_FIELD "__is_cjson_array"
 #define PLACES_PER_LEVEL 5 /* of Lua's stack */
 
-/* Upvalues of decode. The first two are those that script_behind_call needs. */
+/* Upvalues of decode. The first two are those that script_call_wrapped needs. */
 enum { SETTINGS = 1, LIBRARY, MARKS_ARRAYS, UPVALUES = MARKS_ARRAYS };
 
 static const char array_metatable; /* key in the registry */
@@ -94,13 +94,13 @@ json_decode(lua_State *lua)
 {
     const bool *marks = lua_touserdata(lua, lua_upvalueindex(MARKS_ARRAYS));
     unsigned tables = 0;
-    int results = script_behind_call(lua);
+    int results = script_call_wrapped(lua);
     if (!*marks || !lua_istable(lua, -1))
         return results;
     lua_settop(lua, 1);
     push_lengthened(lua, lua_tostring(lua, 1));
     lua_replace(lua, 1);
-    results = script_behind_call(lua);
+    results = script_call_wrapped(lua);
     mark_arrays(lua, &tables);
     return results;
 }

@@ -40,14 +40,14 @@ bit_tohex(lua_State *lua)
             lua_replace(lua, 2);
         }
     }
-    return script_behind_call(lua);
+    return script_call_wrapped(lua);
 }
 
 void
 script_libs_add(lua_State *lua)
 {
     lua_getglobal(lua, "bit");
-    script_behind_put(lua, "tohex", bit_tohex);
+    script_wrap_function(lua, "tohex", bit_tohex);
     lua_pop(lua, 1);
     script_json_open(lua);
     lua_both_add_library(lua, LUA_MATHLIBNAME, script_random_functions);
@@ -64,7 +64,7 @@ script_libs_add(lua_State *lua)
 /* ---- wrappers of library functions ---- */
 
 void
-script_behind_put(lua_State *lua, const char *name, lua_CFunction function)
+script_wrap_function(lua_State *lua, const char *name, lua_CFunction function)
 {
     lua_getfield(lua, -1, name);
     if (!lua_getupvalue(lua, -1, 1))
@@ -75,7 +75,7 @@ script_behind_put(lua_State *lua, const char *name, lua_CFunction function)
 }
 
 int
-script_behind_call(lua_State *lua)
+script_call_wrapped(lua_State *lua)
 {
     return lua_tocfunction(lua, lua_upvalueindex(2))(lua);
 }

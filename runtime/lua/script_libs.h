@@ -44,25 +44,25 @@ void script_json_array_restore(lua_State *lua);
 /* ---- wrappers of library functions ---- */
 
 /* Wraps the function that the table on top has under this name. The wrapper gets the original's
- * upvalue, and calls it with script_behind_call. That call bypasses Lua, so errors name the
+ * upvalue, and calls it with script_call_wrapped. That call bypasses Lua, so errors name the
  * script's line. */
-void script_behind_put(lua_State *lua, const char *name, lua_CFunction function);
-int script_behind_call(lua_State *lua);
+void script_wrap_function(lua_State *lua, const char *name, lua_CFunction function);
+int script_call_wrapped(lua_State *lua);
 
 /* ---- tables that scripts may read and not change ---- */
 
 /* Replaces the table on top with a read-only view of it; nested tables become views too. */
 void script_view_push(lua_State *lua);
 /* Replaces a view at 1 with the real table, which the script must never get. */
-void script_base_look_behind(lua_State *lua);
+void script_base_unwrap_view(lua_State *lua);
 /* Raises an error if the table at 1 is a view. */
 void script_base_refuse_view(lua_State *lua);
 /* If the value at the index is a view, pushes the table behind it and returns true. */
 bool script_view_open(lua_State *lua, int index);
 /* Like script_view_push, but it always makes a new view, and none of nested tables.
- * script_view_turn can change its target. */
+ * script_view_retarget can change its target. */
 void script_view_push_own(lua_State *lua);
 /* Makes such a view, below the top, show the table on top, and pops that table. */
-void script_view_turn(lua_State *lua);
+void script_view_retarget(lua_State *lua);
 
 #endif

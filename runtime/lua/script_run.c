@@ -70,7 +70,7 @@ script_run_look(struct engine *e)
 
 /* The error of a script that was killed. */
 static void
-reply_killed(struct cmd *c, const struct script_what *what)
+reply_killed(struct cmd *c, const struct script_invocation *what)
 {
     cmd_error(c, "ERR Error running script %s, Script killed by user with %s KILL...", what->name,
         what->eval ? "SCRIPT" : "FUNCTION");
@@ -101,7 +101,7 @@ run_in_vm(const struct script_run *r)
 
 /* Do the script's flags let it run now? False: an error was replied. */
 static bool
-may_begin(struct cmd *c, const struct script_what *what, bool over_limit)
+may_begin(struct cmd *c, const struct script_invocation *what, bool over_limit)
 {
     bool writes = !(what->flags & SCRIPT_NO_WRITES), compat = what->flags & SCRIPT_COMPAT;
     char refusal[512];
@@ -133,7 +133,7 @@ may_begin(struct cmd *c, const struct script_what *what, bool over_limit)
 }
 
 bool
-script_read_keys(struct cmd *c, struct script_what *what, const char *no_number)
+script_read_keys(struct cmd *c, struct script_invocation *what, const char *no_number)
 {
     int64_t n;
     if (!cmd_arg_int_range(c, 2, INT64_MIN, INT64_MAX, &n, no_number))
@@ -219,7 +219,7 @@ refuses_foreign_keys(struct exec_block *b, struct cmd *c)
  * A change of libraries needs all shards. So if the process holds one, the answer stays true until
  * the commit. The next try takes a shard before it begins, which keeps further changes waiting. */
 static bool
-is_outdated(struct cmd *c, const struct script_what *what)
+is_outdated(struct cmd *c, const struct script_invocation *what)
 {
     const struct shm_tx *tx = c->tx;
     if (what->eval || tx->final || what->libraries == function_store_version(c->engine))
@@ -230,7 +230,7 @@ is_outdated(struct cmd *c, const struct script_what *what)
 }
 
 static bool
-run_block(struct cmd *c, struct script_engine *s, const struct script_what *what)
+run_block(struct cmd *c, struct script_engine *s, const struct script_invocation *what)
 {
     struct script_run r = {.what = what, .resp = 2, .over_limit = c->engine->exec.no_room};
     struct exec_savepoint begin;
@@ -298,7 +298,7 @@ run_block(struct cmd *c, struct script_engine *s, const struct script_what *what
 }
 
 bool
-script_run(struct cmd *c, struct script_engine *s, const struct script_what *what)
+script_run(struct cmd *c, struct script_engine *s, const struct script_invocation *what)
 {
     bool ran = run_block(c, s, what);
     cmd_leave_read(c);

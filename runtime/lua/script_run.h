@@ -26,7 +26,7 @@
 #include "runtime/long/script_busy.h"
 #include "runtime/lua/script_engine.h"
 
-struct script_what {
+struct script_invocation {
     char name[64];  /* SHA1 or function's name, for errors */
     uint32_t flags; /* enum script_flag */
     struct script_vm *vm;
@@ -44,7 +44,7 @@ struct script_what {
 
 /* The script that runs, for redis.call and the like. */
 struct script_run {
-    const struct script_what *what;
+    const struct script_invocation *what;
     struct exec_block block;
     struct buf *reply; /* of the command that it calls */
     int resp;          /* redis.setresp */
@@ -62,12 +62,12 @@ struct script_run {
 
 /* Reads the number of keys, argument 2 of EVAL, FCALL and their like. False: an error was replied;
  * no_number: the error for an argument that is not a number, or NULL for the usual one. */
-bool script_read_keys(struct cmd *c, struct script_what *what, const char *no_number);
+bool script_read_keys(struct cmd *c, struct script_invocation *what, const char *no_number);
 /* Takes those of the shards that are not held. False: tx->want, maybe that all is to be run again
  * with them. */
 bool script_take_shards(struct cmd *c, const uint64_t set[EXEC_SHARD_WORDS]);
 /* False: an error was replied, or tx->want is set. */
-bool script_run(struct cmd *c, struct script_engine *s, const struct script_what *what);
+bool script_run(struct cmd *c, struct script_engine *s, const struct script_invocation *what);
 /* For a slow command that a script calls: reports the script to other processes, and answers this
  * worker's clients, as while Lua runs. */
 void script_run_look(struct engine *e);

@@ -156,7 +156,7 @@ script_view_push_own(lua_State *lua)
 }
 
 void
-script_view_turn(lua_State *lua)
+script_view_retarget(lua_State *lua)
 {
     lua_getmetatable(lua, -2);
     set_view_target(lua);

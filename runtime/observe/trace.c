@@ -133,7 +133,7 @@ trace_end(struct engine *e, struct session *s, const struct command_row *row,
 }
 
 void
-trace_tell_persisted(struct engine *e, struct session *s)
+trace_record_persisted(struct engine *e, struct session *s)
 {
     uint64_t tick = e->control->ns_per_tick, now = ticks_now(tick);
     struct trace_record_sh *r = trace_ring_room(ring_of(e));

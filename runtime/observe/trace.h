@@ -67,12 +67,12 @@ void trace_end(struct engine *e, struct session *s, const struct command_row *ro
     const struct resp_out *out, size_t mark);
 
 /* Records that the session's writes are on the disk, so that its replies may be sent. */
-void trace_tell_persisted(struct engine *e, struct session *s);
+void trace_record_persisted(struct engine *e, struct session *s);
 static inline void
 trace_persisted(struct engine *e, struct session *s)
 {
     if (__builtin_expect(s->persists.span != 0, 0))
-        trace_tell_persisted(e, s);
+        trace_record_persisted(e, s);
 }
 
 #endif

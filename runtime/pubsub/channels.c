@@ -163,7 +163,7 @@ own_part(const struct engine *e, const struct shm_entry_sh *entry, bool *stale)
 }
 
 uint32_t
-channels_told(struct engine *e, enum channels_kind kind, const char *name, size_t len)
+channels_own_count(struct engine *e, enum channels_kind kind, const char *name, size_t len)
 {
     struct shm_tree t = shm_tree_of_common(e->region, kind);
     struct shm_place place;
@@ -279,7 +279,7 @@ set_own_count(
 }
 
 bool
-channels_tell(
+channels_set_own_count(
     struct engine *e, enum channels_kind kind, const char *name, size_t len, uint32_t clients)
 {
     struct shm_tree t = shm_tree_of_common(e->region, kind);
@@ -387,7 +387,7 @@ correct_counts(struct engine *e, const struct mend *m)
         return false;
     bool ok = channels_enter(e);
     for (unsigned i = 0; i < m->n && ok; i++)
-        ok = channels_tell(
+        ok = channels_set_own_count(
             e, m->kind, m->name[i], m->len[i], m->known(e, m->kind, m->name[i], m->len[i]));
     if (ok)
         return shm_tx_commit(&e->tx);

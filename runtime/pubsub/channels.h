@@ -44,9 +44,10 @@ void channels_add_entry(
 /* Takes CHANNELS for the rest of the transaction. False: tx->want. */
 bool channels_enter(struct engine *e);
 /* How many subscribers the region records for this worker. */
-uint32_t channels_told(struct engine *e, enum channels_kind kind, const char *name, size_t len);
+uint32_t channels_own_count(
+    struct engine *e, enum channels_kind kind, const char *name, size_t len);
 /* Sets that number. Needs channels_enter. False: tx->want. */
-bool channels_tell(
+bool channels_set_own_count(
     struct engine *e, enum channels_kind kind, const char *name, size_t len, uint32_t clients);
 
 /* Takes CHANNELS for reading, unless the transaction holds it already. */

@@ -6,7 +6,7 @@
  *   publish_route    finds the receivers at the commit, under CHANNELS. If their number has
  *                    changed, the transaction runs again, so the count in the reply is true
  *
- * Each worker with subscribers gets one message, and delivers it to them (clients/published.h).
+ * Each worker with subscribers gets one message, and delivers it (clients/pubsub_delivery.h).
  *
  * In a cluster clients may listen at any node. So the replicator gets the message, too, and sends
  * it to the other nodes (replicator/broadcast.h), which publish it to their own clients and do not

@@ -53,7 +53,7 @@ struct engine_hooks {
     bool (*answer_others)(void *arg);
     /* Sends the running command's reply straight from the value v, while the shard's lock is held.
      * The reply begins at out->data + mark. The value's place in `out` is not filled yet. Returns
-     * how many bytes of the value it has sent (worker/early.h). */
+     * how many bytes of the value it has sent (worker/early_reply.h). */
     size_t (*send_early)(
         void *arg, const struct buf *out, size_t mark, const struct string_view *v);
 };

@@ -31,7 +31,7 @@ struct resp_arg;
 struct session;
 struct observing;
 struct ready_key;
-struct unserved;
+struct undelivered;
 
 /* A request looked up ahead (exec_ahead_add). */
 struct exec_ahead {
@@ -139,7 +139,8 @@ struct exec_state {
     uint64_t blocks;     /* transactions of several commands that were begun (exec_block.h) */
     uint64_t observers;  /* ids given to observers of keys (shm_observe.h) */
     struct observing *unobserved; /* observing.c's: keys whose observers are yet to be removed */
-    struct unserved *unserved; /* unserved.c's: popped elements to put back, the last one first */
+    struct undelivered
+        *undelivered; /* undelivered.c's: popped elements to put back, the last one first */
     /* waiting.c's */
     struct session **waiters; /* by cell; NULL: none ever waited */
     unsigned next_cell;       /* where the search for a free cell starts */

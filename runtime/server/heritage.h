@@ -30,7 +30,7 @@ struct heritage {
     int metrics_listener; /* the exporter's socket */
     struct {
         int give, take;      /* two ends */
-    } handed[SHM_SLOTS_MAX]; /* connections accepted for a worker (connections/handed.h) */
+    } handed[SHM_SLOTS_MAX]; /* connections accepted for a worker (connections/handoff.h) */
     struct {
         int give, take;
     } passage; /* the handoff socket to the replicator (replica/sync_handoff.h) */

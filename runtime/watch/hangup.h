@@ -10,7 +10,7 @@
  *
  * Process: a worker calls hangup_watch, and any process that changes data calls hangup_look. Locks:
  * as each function says. Crash: a socket leaves the instance with its process. If a process dies
- * before it has noted a hangup, the worker finds it when it sends the data (unserved.h).
+ * before it has noted a hangup, the worker finds it when it sends the data (undelivered.h).
  */
 #ifndef KVSTASH_EXEC_HANGUP_H
 #define KVSTASH_EXEC_HANGUP_H

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "runtime/clients/clients.h"
-#include "runtime/clients/published.h"
+#include "runtime/clients/pubsub_delivery.h"
 #include "runtime/clients/waiting.h"
 #include "runtime/exec/exec.h"
 #include "runtime/exec/exec_ahead.h"
@@ -84,7 +84,7 @@ deliver_mail(struct training *t)
         if (letter.kind == MAIL_SERVED)
             waiting_deliver(e, t->letter.data, letter.length);
         else
-            published_deliver(e, t->letter.data, letter.length);
+            pubsub_delivery_handle(e, t->letter.data, letter.length);
         shm_mail_take(e->region, e->slot, &letter);
     }
 }

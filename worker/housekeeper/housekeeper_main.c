@@ -26,14 +26,14 @@
 #include "runtime/memory/footprint.h"
 #include "runtime/memory/reserve.h"
 #include "runtime/memory/room.h"
-#include "worker/housekeeper/age.h"
+#include "worker/housekeeper/clock_aging.h"
 #include "worker/housekeeper/compact.h"
 #include "worker/housekeeper/pool.h"
 #include "worker/housekeeper/refusal_log.h"
 #include "worker/housekeeper/region_size.h"
-#include "worker/housekeeper/reloaded.h"
+#include "worker/housekeeper/reload_apply.h"
 #include "worker/housekeeper/stream_ids.h"
-#include "worker/housekeeper/suspects.h"
+#include "worker/housekeeper/suspect_shards.h"
 #include "worker/housekeeper/users_file.h"
 #include "runtime/observe/latency.h"
 #include "runtime/server/control.h"
@@ -76,10 +76,10 @@ struct housekeeper {
     struct footprint footprint;
     struct compact compact;
     struct shm_trim trim;
-    struct age age;
+    struct clock_aging age;
     struct stream_ids stream_ids;
     struct refusal_log refusals;
-    struct suspects suspects;
+    struct suspect_shards suspects;
     struct users_file users_file;
     int copy_fd;               /* heritage.copy_memory */
     uint64_t audit;            /* next span to audit */
@@ -316,7 +316,7 @@ turn(struct housekeeper *k)
     shm_mixed_set_limit(r, k->pool.limit);
     borrow_turn(&k->engine, k->copy_fd);
     reserve_turn(k);
-    bool checks = shm_gate_is_open(r) && suspects_turn(&k->suspects, &k->engine.tx); /* first: all that follows may crash on the damage */
+    bool checks = shm_gate_is_open(r) && suspect_shards_turn(&k->suspects, &k->engine.tx); /* first: all that follows may crash on the damage */
     bool reclaiming = shm_gate_is_open(r) && (clean_turn(k) | reclaim_turn(k, wanted)), hungry = pool_step(&k->pool, clock_ns(), reclaiming);
     spare_turn(k);
     observers_turn(k);
@@ -330,7 +330,7 @@ turn(struct housekeeper *k)
     enum room_work footprint = shm_gate_is_open(r) ? footprint_turn(&k->footprint, &k->engine) : ROOM_WORK_NONE;
     busy |= room == ROOM_WORK_SOON || footprint == ROOM_WORK_SOON;
     hungry |= room == ROOM_WORK_NOW || footprint == ROOM_WORK_NOW;
-    age_turn(&k->age, &k->engine, clock_ns());
+    clock_aging_turn(&k->age, &k->engine, clock_ns());
     busy |= shm_gate_is_open(r) && stream_ids_turn(&k->stream_ids, &k->engine, clock_ns());
     uint64_t beyond = region_size_turn(r, k->engine.control);
     k->pool.beyond = beyond;
@@ -344,12 +344,12 @@ turn(struct housekeeper *k)
     users_file_turn(&k->users_file, &k->engine);
     process_turned(slot);
     engine_publish(&k->engine);
-    reloaded_take(&k->engine);
+    reload_apply_turn(&k->engine);
     if (clock_ns() - k->usage_ns > USAGE_NS) {
         k->usage_ns = clock_ns();
         usage_publish(&k->engine);
         shm_ring_back_rest(&k->engine.tx, k->usage_ns);
-        refusal_log_look(&k->refusals, &k->engine);
+        refusal_log_check(&k->refusals, &k->engine);
         cold_collect(&k->engine);
         cold_share_log(&k->engine);
     }

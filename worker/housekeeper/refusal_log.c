@@ -58,7 +58,7 @@ check_limit(struct refusal_spell *s, struct engine *e, enum refusal_limit limit,
 }
 
 void
-refusal_log_look(struct refusal_log *l, struct engine *e)
+refusal_log_check(struct refusal_log *l, struct engine *e)
 {
     int64_t now = clock_wall_ms();
     for (unsigned i = 0; i < REFUSAL_LIMITS; i++) {

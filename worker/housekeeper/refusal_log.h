@@ -24,6 +24,6 @@ struct refusal_log {
 };
 
 /* Checks the counts, and logs changes. Regular work. */
-void refusal_log_look(struct refusal_log *l, struct engine *e);
+void refusal_log_check(struct refusal_log *l, struct engine *e);
 
 #endif

@@ -262,7 +262,7 @@ def without_sharing():
 
 # ---- at each store -----------------------------------------------------------------------------
 
-LARGE = bytes(random.Random(SEED).randbytes(100000))  # sent from where it lies (worker/early.h)
+LARGE = bytes(random.Random(SEED).randbytes(100000))  # sent from where it lies (worker/early_reply.h)
 BATCH = [
     ["GET", "large"], ["GET", "large"],
     ["INCR", "n"], ["SELECT", "1"], ["INCR", "n"], ["CLIENT", "SETNAME", "me"], ["GET", "n"],

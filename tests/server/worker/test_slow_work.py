@@ -14,7 +14,7 @@ SORT = ("SORT", "names", "ALPHA", "LIMIT", 0, 1)  # too short to move by itself
 LONG = ("LPOS", "list", "none")
 COUNT = ("INCR", "count")
 ENDLESS = "while true do end"
-LARGE = b"x" * (3 << 20)  # more than a piece (worker/pieces.h)
+LARGE = b"x" * (3 << 20)  # more than a piece (worker/shared_buffers.h)
 CRASH_POINTS = range(1, 120, 4)
 
 

@@ -7,7 +7,7 @@
 
 #include "runtime/call/session.h"
 #include "runtime/connections/conn_table.h"
-#include "runtime/connections/handed.h"
+#include "runtime/connections/handoff.h"
 #include "runtime/server/control.h"
 
 enum { WORKERS = 2, PLACES = 8, RESERVED = 4, FIRST_FD = 100 };
@@ -65,7 +65,7 @@ Test(admission, clients_that_wait_for_another_worker_keep_their_places, .init = 
     cr_assert_eq(take_ordinary_places(), PLACES);
     for (int fd = FIRST_FD; fd < FIRST_FD + PLACES; fd++) {
         admission_leave(&engine, false);
-        cr_assert(handed_move(&heritage, 1, fd));
+        cr_assert(handoff_move(&heritage, 1, fd));
         cr_assert_eq(take_ordinary_places(), 0, "with %d on their way", fd - FIRST_FD + 1);
     }
 }

@@ -95,13 +95,13 @@ Test(rooms, no_more_is_kept_than_has_a_place)
 
 Test(rooms, what_outgrows_its_piece_uses_a_room_again)
 {
-    static struct pieces pieces;
-    static const bool taken[CONN_PIECES];
+    static struct shared_buffers pieces;
+    static const bool taken[CONN_BUFFERS];
     struct rooms r = {0};
-    char *memory = mmap(NULL, (size_t)CONN_PIECES * CONN_PIECE_BYTES, PROT_READ | PROT_WRITE,
+    char *memory = mmap(NULL, (size_t)CONN_BUFFERS * CONN_BUFFER_BYTES, PROT_READ | PROT_WRITE,
         MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     cr_assert_neq(memory, MAP_FAILED);
-    pieces_begin(&pieces, memory, taken);
+    shared_buffers_begin(&pieces, memory, taken);
     rooms_begin(&r, &pieces);
     const char *last = NULL;
     const size_t megabytes[] = {3, 3, 9, 3, 9, 100, 3, 3};
