@@ -123,13 +123,13 @@ file_kind(const char *path, const struct file_map *m)
 const char *
 file_kind_unknown(const struct file_map *m)
 {
-    const char *packed = packed_how(m->bytes, m->n);
+    const char *packed = packed_advice(m->bytes, m->n);
     if (packed)
         return packed;
     if (m->n == 0)
         return "is empty";
     size_t n = m->n < TEXT_LOOK ? m->n : TEXT_LOOK;
-    if (!memchr(m->bytes, '\0', n) && text_first_wrong(m->bytes, n) + UTF8_MAX > n)
+    if (!memchr(m->bytes, '\0', n) && text_first_invalid(m->bytes, n) + UTF8_MAX > n)
         return "is text, but not JSON or an append-only file: if it contains plain commands, pipe it to kvstash-cli's standard input";
     return "is not an RDB, append-only, manifest or JSON file: its header is damaged, or the format is unknown";
 }

@@ -13,13 +13,13 @@
 
 #include "lib/base/fd.h"
 #include "lib/base/file_mode.h"
-#include "lib/base/mapped.h"
+#include "lib/base/mapped_file.h"
 #include "lib/base/text.h"
 #include "lib/format/rdb_dragonfly.h"
 #include "lib/format/rdb_envelope.h"
 
 struct file_mapping {
-    struct mapped map;
+    struct mapped_file map;
     char path[];
 };
 
@@ -43,7 +43,7 @@ static void
 end_for_read_error(void *arg)
 {
     const struct file_mapping *f = arg;
-    dprintf(STDERR_FILENO, "kvstash-cli: %s: " MAPPED_ERROR_FORMAT "; see the kernel's log, then try again, or use another copy\n", f->path,
+    dprintf(STDERR_FILENO, "kvstash-cli: %s: " MAPPED_FILE_ERROR_FORMAT "; see the kernel's log, then try again, or use another copy\n", f->path,
         f->map.readable);
     _exit(error_status);
 }
@@ -54,7 +54,7 @@ map_file(struct file_map *m, int fd, size_t n, const char *path, char *error)
     char why[RDB_ENVELOPE_WHY_MAX];
     const size_t path_bytes = strlen(path) + 1;
     struct file_mapping *f = malloc(sizeof *f + path_bytes);
-    if (!f || !mapped_open(&f->map, fd, n)) {
+    if (!f || !mapped_file_open(&f->map, fd, n)) {
         free(f);
         return fail(error, "cannot be mapped", path);
     }
@@ -70,7 +70,7 @@ map_file(struct file_map *m, int fd, size_t n, const char *path, char *error)
     if (rdb_dragonfly_is_dfs(path, f->map.bytes, f->map.n)) {
         m->is_damaged = true;
         snprintf(error, FILE_MAP_ERROR_MAX, "%.300s: %s", path, rdb_dragonfly_dfs);
-        mapped_close(&f->map);
+        mapped_file_close(&f->map);
         free(f);
         return false;
     }
@@ -85,7 +85,7 @@ static void
 unmap(struct file_map *m)
 {
     if (m->mapping)
-        mapped_close(&m->mapping->map);
+        mapped_file_close(&m->mapping->map);
     else if (m->n > 0)
         munmap((void *)m->bytes, m->n);
     free(m->mapping);

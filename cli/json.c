@@ -13,11 +13,11 @@ json_t *
 json_bytes_text(const char *bytes, size_t n)
 {
     struct buf text;
-    size_t right = text_first_wrong(bytes, n);
+    size_t right = text_first_invalid(bytes, n);
     if (right == n)
         return json_stringn_nocheck(bytes, n);
     buf_init(&text);
-    for (; n > 0; right = text_first_wrong(bytes, n)) {
+    for (; n > 0; right = text_first_invalid(bytes, n)) {
         buf_append(&text, bytes, right);
         if (right == n)
             break;
@@ -35,7 +35,7 @@ json_bytes_text(const char *bytes, size_t n)
 void
 json_put_text(struct buf *to, const char *bytes, size_t n)
 {
-    bool right = text_first_wrong(bytes, n) == n;
+    bool right = text_first_invalid(bytes, n) == n;
     json_put(to, json_bytes_text(bytes, n), right ? 0 : JSON_ENSURE_ASCII);
 }
 

@@ -11,7 +11,7 @@ plain_vprintf(FILE *to, const char *format, va_list ap)
     buf_init(&text);
     buf_vprintf(&text, format, ap);
     const char *s = buf_failed(&text) ? NULL : text.data, *end = s + (s ? text.len : 0);
-    const char *wrong = s + text_first_wrong(s, (size_t)(end - s));
+    const char *wrong = s + text_first_invalid(s, (size_t)(end - s));
     for (; s < end; s++) {
         unsigned char c = (unsigned char)*s;
         if (s != wrong && (c == '\n' || (c >= ' ' && c != 0x7f)))
@@ -19,7 +19,7 @@ plain_vprintf(FILE *to, const char *format, va_list ap)
         else
             fprintf(to, "\\x%02x", c);
         if (s == wrong)
-            wrong += 1 + text_first_wrong(s + 1, (size_t)(end - s - 1));
+            wrong += 1 + text_first_invalid(s + 1, (size_t)(end - s - 1));
     }
     buf_destroy(&text);
 }

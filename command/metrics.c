@@ -573,7 +573,8 @@ NUMBER(quorum_inactive)
 
 NUMBER(unanswered)
 {
-    return votes_on(r->engine) && atomic_load(&votes_shared(r->engine->control)->leads) != 0 &&
+    return votes_on(r->engine) &&
+        atomic_load(&votes_shared(r->engine->control)->primary_token) != 0 &&
         !votes_has_lease(r->engine);
 }
 

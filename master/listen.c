@@ -20,7 +20,7 @@
 #include "lib/base/log/log.h"
 #include "master/addresses.h"
 #include "master/handover.h"
-#include "lib/web/place.h"
+#include "lib/web/listen_address.h"
 
 #define METRICS_BACKLOG 16
 
@@ -191,7 +191,7 @@ bool
 listen_open_metrics(struct heritage *h, const char *where, struct shm_error *e)
 {
     const char *why;
-    h->metrics_listener = place_listen(where, open_exclusive, METRICS_BACKLOG, &why);
+    h->metrics_listener = listen_address_open(where, open_exclusive, METRICS_BACKLOG, &why);
     if (h->metrics_listener < 0)
         snprintf(e->text, sizeof e->text, "cannot listen on %s: %s; correct prometheus-listen", where, why);
     return h->metrics_listener >= 0;

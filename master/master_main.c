@@ -25,7 +25,7 @@
 #include "lib/base/panic/panic_log.h"
 #include "lib/base/version.h"
 #include "lib/acl/acl_commands.h"
-#include "lib/base/allowed.h"
+#include "lib/base/syscall_probe.h"
 #include "lib/base/clock.h"
 #include "lib/base/daemon.h"
 #include "lib/base/log/log.h"
@@ -628,7 +628,7 @@ try_machine(void)
     if (!fallbacks_open())
         refuse("no memory for the table of fallbacks");
     headcount_begin(&settings);
-    allowed_report();
+    syscall_probe_report();
     if (settings_number(&settings, PARAM_SEAL_WORKERS) && seal_missing())
         fallback_use(FALLBACK_SEAL, "%s", seal_missing());
     else
@@ -646,8 +646,8 @@ start(struct serve *s)
     if (!converts)
         supervise_begin(settings_number(&settings, PARAM_SUPERVISED));
     if (handover_has_come())
-        supervise_known();
-    allowed_find();
+        supervise_already_ready();
+    syscall_probe_run();
     open_log();
     /* In an upgrade a handler of SIGSEGV means that the new program serves (debian/upgrade). */
     if (!handover_has_come() && settings_number(&settings, PARAM_CRASH_LOG_ENABLED))

@@ -94,7 +94,7 @@ tls_keeper_open(struct heritage *h, const struct settings *s, char error[SETTING
     if (!speaks && !settings_text(s, PARAM_TLS_CERT_FILE)[0])
         return true;
     h->tls = tls_vault_create(); /* which CONFIG SET tls-port may fill */
-    if (!h->tls || !tls_vault_turn_keys(h->tls))
+    if (!h->tls || !tls_vault_rotate_keys(h->tls))
         return settings_fail(
             error, "cannot initialize TLS: out of memory or no random bytes available");
     keeper.turned_ns = clock_ns();
@@ -242,7 +242,7 @@ static void
 rotate_ticket_keys(struct tls_vault *vault, int64_t now_ns, int64_t session_s)
 {
     int64_t s = session_s < KEY_MIN_S ? KEY_MIN_S : session_s > KEY_MAX_S ? KEY_MAX_S : session_s;
-    if (now_ns - keeper.turned_ns > s * SECOND_NS && tls_vault_turn_keys(vault))
+    if (now_ns - keeper.turned_ns > s * SECOND_NS && tls_vault_rotate_keys(vault))
         keeper.turned_ns = now_ns;
 }
 

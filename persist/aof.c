@@ -103,7 +103,7 @@ aof_begin_task(struct aof *a, enum aof_phase phase, int (*work)(struct aof *a), 
     xassert(!a->task.runs);
     a->phase = phase;
     a->dir.unsure = a->dir.spoiled = false;
-    a->dir.keep.rules = aof_way_back_rules(a);
+    a->dir.keep.rules = aof_retention_task_rules(a);
     a->task = (struct aof_task){.aof = a, .work = work, .then = then, .written = a->tail.offset, .runs = true};
     start_task(&a->task);
 }
@@ -316,7 +316,7 @@ aof_work_open(struct aof *a)
             atomic_store(&a->p->shared->other_log, 1);
         aof_dir_close(&a->dir);
     }
-    int error = aof_aside_move(a);
+    int error = aof_unloaded_move(a);
     return error ? error : open_dir(a);
 }
 
@@ -831,8 +831,8 @@ aof_turn(struct aof *a)
     follow_parameter(a);
     spare_former_data(a);
     aof_rewrite_turn(a);
-    aof_way_back_turn(a);
-    aof_aside_turn(a);
+    aof_retention_task_turn(a);
+    aof_unloaded_turn(a);
     log_merge_trim(&a->merge, reserve_is_tight(a->p->engine.control));
     if (a->phase == AOF_OFF && (!a->closing || a->p->draining)) /* at the server's end aof_finish tries again what could not begin */
         return false;

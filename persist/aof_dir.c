@@ -91,7 +91,7 @@ bool
 aof_dir_is_replaced(const struct aof_dir *d)
 {
     char name[AOF_NAME_MAX + 1];
-    return !leads_to(d, d->data_dir, d->name, d->fd) || (aof_name_manifest(name, d->prefix) && is_other_manifest(d, kept_look(d->fd, name)));
+    return !leads_to(d, d->data_dir, d->name, d->fd) || (aof_name_manifest(name, d->prefix) && is_other_manifest(d, kept_stat(d->fd, name)));
 }
 
 /* The file's path from the data directory. False: it is too long. */
@@ -130,7 +130,7 @@ aof_dir_is_intact(struct aof_dir *d, int fd, int64_t sequence, uint64_t bytes, b
         return false;
     if (!aof_name_manifest(name, d->prefix))
         return true;
-    const struct kept_file manifest = kept_look(d->fd, name);
+    const struct kept_file manifest = kept_stat(d->fd, name);
     const struct aof_file *last = aof_manifest_last_increment(&d->manifest);
     if (is_other_manifest(d, manifest))
         return false;
@@ -170,7 +170,7 @@ write_manifest_file(struct aof_dir *d, const struct buf *text, const char *name)
     if (error)
         unlinkat(d->fd, temp, 0);
     else
-        d->manifest_file = kept_look(d->fd, name);
+        d->manifest_file = kept_stat(d->fd, name);
     d->unsure = error == 0 && !fd_sync_names(d->fd);
     return d->unsure ? fail(d, "sync the directory of", name) : error;
 }
@@ -231,7 +231,7 @@ read_manifest(struct aof_dir *d)
     errno = ENAMETOOLONG;
     if (!aof_name_manifest(name, d->prefix))
         return fail(d, "build the manifest name for", d->prefix);
-    d->manifest_file = kept_look(d->fd, name);
+    d->manifest_file = kept_stat(d->fd, name);
     int fd = openat(d->fd, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0)
         return errno == ENOENT ? 0 : fail(d, "open the manifest", name);
@@ -269,7 +269,7 @@ aof_dir_open(struct aof_dir *d, int data_dir, const char *name, const char *pref
     d->renumbers = !leads_to(d, data_dir, name, d->fd);
     int error = read_manifest(d);
     aof_dir_read_mode(d);
-    d->keep = (struct aof_keep){.rules = d->keep.rules};
+    d->keep = (struct aof_retention){.rules = d->keep.rules};
     for (size_t i = 0; i < d->manifest.files; i++)
         d->keep.any |= d->manifest.file[i].type == AOF_FILE_HISTORY;
     return error;
@@ -342,7 +342,7 @@ aof_dir_drop(struct aof_dir *d, struct aof_tail *tail)
     bool named = last && last->sequence == tail->sequence;
     if (named || !aof_name_increment(name, d->prefix, tail->sequence))
         return;
-    aof_keep_forget(d, tail->sequence);
+    aof_retention_forget(d, tail->sequence);
     unlinkat(d->fd, name, 0);
 }
 
@@ -395,7 +395,7 @@ static bool
 delete_file(struct aof_dir *d, const struct aof_file *f)
 {
     if (aof_replaced_is_increment(f, d->prefix))
-        aof_keep_forget(d, f->sequence);
+        aof_retention_forget(d, f->sequence);
     if (unlinkat(d->fd, f->name, 0) == 0 || errno == ENOENT)
         return true;
     log_warning("cannot delete %s, which is no longer needed: %s; retrying after the next rewrite", f->name, strerror(errno));
@@ -434,7 +434,7 @@ delete_history(struct aof_dir *d)
 {
     struct aof_manifest needed;
     aof_manifest_init(&needed);
-    if (aof_keep_prune(d, &needed))
+    if (aof_retention_prune(d, &needed))
         delete_history_but(d, &needed);
     aof_manifest_destroy(&needed);
 }
@@ -442,7 +442,7 @@ delete_history(struct aof_dir *d)
 void
 aof_dir_prune(struct aof_dir *d)
 {
-    if (aof_keep_is_due(d) && fd_sync_names(d->fd)) /* a predecessor may have died before its manifest was on the disk */
+    if (aof_retention_is_due(d) && fd_sync_names(d->fd)) /* a predecessor may have died before its manifest was on the disk */
         delete_history(d);
 }
 

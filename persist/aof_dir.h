@@ -15,7 +15,7 @@
 
 #include "lib/format/aof_group.h"
 #include "lib/format/aof_manifest.h"
-#include "persist/aof_keep.h"
+#include "persist/aof_retention.h"
 #include "runtime/server/persist.h"
 
 #define AOF_DIR_TEMP "temp-" /* before the name of a manifest that is being written, as in Redis */
@@ -34,7 +34,7 @@ struct aof_dir {
     mode_t mode;                  /* of new files, as aof_dir_read_mode found it */
     int64_t checked_sequence;     /* the increment whose content was checked last, */
     uint64_t checked_end;         /* and where its last group ended then; 0: none */
-    struct aof_keep keep;         /* which history stays */
+    struct aof_retention keep;         /* which history stays */
     bool unsure;                  /* the last call failed so late that its manifest stands; after a power failure, maybe not */
     bool spoiled;                 /* the last call failed so that nothing may be added to the last increment */
     char why[AOF_DIR_WHY_MAX];
@@ -82,7 +82,7 @@ bool aof_dir_base_name(const struct aof_dir *d, char name[AOF_NAME_MAX + 1]);
 /* Deletes the file of that name, unless somebody has replaced the manifest. */
 void aof_dir_drop_base(const struct aof_dir *d);
 /* That base and the increments from number `first` on (tail is one of them, named or not; NULL: none is written) become the whole
- * file; what else the manifest names becomes history, and is deleted unless aof_keep.h keeps it. */
+ * file; what else the manifest names becomes history, and is deleted unless aof_retention.h keeps it. */
 int aof_dir_rebase(struct aof_dir *d, bool base, int64_t first, const struct aof_tail *tail);
 /* Deletes the replaced logs that are not to be kept any longer. */
 void aof_dir_prune(struct aof_dir *d);

@@ -14,7 +14,7 @@
 #include "lib/base/fd.h"
 #include "lib/base/file_mode.h"
 #include "lib/base/log/log.h"
-#include "lib/base/mapped.h"
+#include "lib/base/mapped_file.h"
 
 #define WINDOW_BYTES (64u << 10) /* searched first; then eight times as much, and so on */
 #define PIECE_BYTES (16u << 10)
@@ -25,7 +25,7 @@ struct increment {
     struct aof_dir *dir;
     const char *name;
     int fd;
-    struct mapped map;
+    struct mapped_file map;
     struct aof_head head;
 };
 
@@ -56,17 +56,17 @@ increment_map(struct increment *f)
     struct stat st;
     if (fstat(f->fd, &st) != 0)
         return increment_fail(f, "stat");
-    return mapped_open(&f->map, f->fd, (size_t)st.st_size) ? 0 : increment_fail(f, "map");
+    return mapped_file_open(&f->map, f->fd, (size_t)st.st_size) ? 0 : increment_fail(f, "map");
 }
 
 /* A page that the disk cannot deliver has read as zeros, so nothing found in the file counts. */
 static int
 check_reads(const struct increment *f)
 {
-    if (mapped_is_whole(&f->map))
+    if (mapped_file_is_whole(&f->map))
         return 0;
-    snprintf(
-        f->dir->why, sizeof f->dir->why, "%.200s: " MAPPED_ERROR_FORMAT, f->name, f->map.readable);
+    snprintf(f->dir->why, sizeof f->dir->why, "%.200s: " MAPPED_FILE_ERROR_FORMAT, f->name,
+        f->map.readable);
     f->dir->spoiled = true;
     return ENODATA;
 }
@@ -76,7 +76,7 @@ static int
 increment_unmap(struct increment *f, int error)
 {
     const int unread = check_reads(f);
-    mapped_close(&f->map);
+    mapped_file_close(&f->map);
     return unread ? unread : error;
 }
 
@@ -201,7 +201,7 @@ resume_increment(struct increment *f, const struct persist_place_sh *place, uint
         return fail_missing_data(f->dir);
     const struct boundary synced = last_group(f, written, synced_ticket);
     const struct boundary end = follow_groups(f, synced);
-    if (end.offset < written || !mapped_is_whole(&f->map))
+    if (end.offset < written || !mapped_file_is_whole(&f->map))
         return fail_missing_data(f->dir);
     if (f->map.n > end.offset) {
         log_notice("%s: truncating %lu bytes after the last complete group of commands", f->name,

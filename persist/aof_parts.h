@@ -1,5 +1,5 @@
 /* aof_parts.h - what the append-only file's modules share: aof.c (phases), aof_write.c (groups on their way), aof_rewrite.c
- * (new bases), aof_way_back.c (flushes and replaced logs), aof_aside.c (logs that were not loaded), aof_default.c (pauses of
+ * (new bases), aof_retention_task.c (flushes and replaced logs), aof_unloaded.c (logs that were not loaded), aof_default.c (pauses of
  * the default log). Nobody else includes it. */
 #ifndef KVSTASH_PERSIST_AOF_PARTS_H
 #define KVSTASH_PERSIST_AOF_PARTS_H
@@ -39,7 +39,7 @@ struct aof_task {
 };
 
 /* The job that measures the logs which were moved aside. */
-struct aof_aside {
+struct aof_unloaded {
     struct file_job job; /* first */
     const struct persister *p;
     bool runs;
@@ -68,7 +68,7 @@ struct aof {
     struct log_merge merge;
     enum aof_phase phase;
     struct aof_task task;
-    struct aof_aside aside;
+    struct aof_unloaded aside;
     struct aof_default by_default;
     _Atomic bool has_moved_log;     /* the writer thread has kept a log since they were measured */
     struct aof_dir dir;             /* the task's while one runs */
@@ -170,11 +170,11 @@ void aof_tell_size(struct aof *a);
 /* Nothing that is held is needed any more. */
 void aof_forget_groups(struct aof *a);
 
-/* ---- aof_aside.c ---- */
+/* ---- aof_unloaded.c ---- */
 /* On the thread: renames the directory's log if the data may lack some of it. 0, or an errno with a->dir.why. */
-int aof_aside_move(struct aof *a);
+int aof_unloaded_move(struct aof *a);
 /* Keeps aof_kept_size up to date. */
-void aof_aside_turn(struct aof *a);
+void aof_unloaded_turn(struct aof *a);
 
 /* ---- aof_default.c ---- */
 /* Is appendonly `auto`? */
@@ -230,12 +230,12 @@ bool aof_awaits_repair(const struct aof *a);
 /* no-appendfsync-on-rewrite, and a snapshot runs. */
 bool aof_sync_is_put_off(const struct aof *a);
 
-/* ---- aof_way_back.c ---- */
+/* ---- aof_retention_task.c ---- */
 /* What the parameters and the disk's last answer say now. */
-struct aof_keep_rules aof_way_back_rules(const struct aof *a);
+struct aof_retention_rules aof_retention_task_rules(const struct aof *a);
 /* Logs for each flush in the group that was just taken how to go back. */
-void aof_way_back_tell(const struct aof *a, const struct log_group *g);
+void aof_retention_task_log_flushes(const struct aof *a, const struct log_group *g);
 /* While there are replaced logs, a task looks once a second whether some must go. */
-void aof_way_back_turn(struct aof *a);
+void aof_retention_task_turn(struct aof *a);
 
 #endif

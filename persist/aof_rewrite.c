@@ -2,7 +2,7 @@
  *
  * A base is a snapshot (snapshot.h). At its cut the file that is written ends: what has a lower ticket still goes there, what
  * comes from the cut's ticket on goes into the next increment. When the snapshot stands, a manifest names it and the increments
- * behind the cut; what was before becomes history and is deleted, unless it is kept for a while (aof_keep.h).
+ * behind the cut; what was before becomes history and is deleted, unless it is kept for a while (aof_retention.h).
  * If it fails, the increments go on without it.
  *
  * The first base (the log was off, or what was written is lost) is the same, but until it stands no manifest names its increment:
@@ -163,7 +163,7 @@ work_rebase(struct aof *a)
         atomic_store(&a->broken, true); /* for the jobs that follow */
         return error;
     }
-    aof_keep_add(&a->dir, a->base_first, a->published ? a->base_cut_s : 0);
+    aof_retention_add(&a->dir, a->base_first, a->published ? a->base_cut_s : 0);
     error = aof_dir_rebase(&a->dir, true, a->base_first, open ? &a->tail : NULL);
     aof_measure(a);
     return error;

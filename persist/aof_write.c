@@ -210,7 +210,7 @@ write_group(struct file_job *job)
     if (atomic_load(&a->broken))
         return ECANCELED;
     if (g->flushes > 0)
-        aof_keep_note_flush(&a->dir, g->increment);
+        aof_retention_note_flush(&a->dir, g->increment);
     int error = file_write_work(job);
     if (error || !g->write.sync || aof_dir_is_intact(&a->dir, g->write.fd, g->increment, 0, false))
         return error;
@@ -425,7 +425,7 @@ aof_take_groups(struct aof *a)
         if (a->held_up_ns != 0)
             g->since_ns = a->held_up_ns;
         a->held_up_ns = 0;
-        aof_way_back_tell(a, g);
+        aof_retention_task_log_flushes(a, g);
         add_position(a, g);
         give_group(a, g);
     }

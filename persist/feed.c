@@ -256,7 +256,7 @@ append_ping_with(struct feed *f, const char *prefix, uint64_t number)
 static void
 append_ping(struct feed *f)
 {
-    uint64_t token = atomic_load(&votes_shared(f->p->engine.control)->leads);
+    uint64_t token = atomic_load(&votes_shared(f->p->engine.control)->primary_token);
     if (token == 0) {
         append_command(f, "*1\r\n$4\r\nPING\r\n");
         return;
@@ -350,7 +350,7 @@ take_sample(const struct feed *f)
     }
     /* After repl-backlog-ttl the stream pauses. Later writes lie beyond its end, and so beyond all
      * former replicas. The next replica's offset passes this one with its first PING. */
-    if (managed && atomic_load(&v->leads) != 0 && !replica_role(f->sh).host[0]) {
+    if (managed && atomic_load(&v->primary_token) != 0 && !replica_role(f->sh).host[0]) {
         p.offset = replica_offset(f->sh) + 1;
         return (struct sample){p, 0};
     }
@@ -467,7 +467,7 @@ was_left_on(const struct feed *f)
 }
 
 bool
-feed_is_through(const struct feed *f)
+feed_is_caught_up(const struct feed *f)
 {
     return !f->on || replica_count_connected(f->sh) == 0 ||
         f->merge.reader.expected >= next_ticket(f);

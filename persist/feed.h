@@ -24,7 +24,7 @@ bool feed_turn(struct feed *f);
 /* The first ticket whose record the feed still needs; UINT64_MAX: the feed is off. */
 uint64_t feed_needs(const struct feed *f);
 /* Does the stream have all commits so far, or is no replica connected? */
-bool feed_is_through(const struct feed *f);
+bool feed_is_caught_up(const struct feed *f);
 /* The process is about to sleep: writers wake it from now on. False: a commit came in between. */
 bool feed_sleep(struct feed *f);
 /* Call it before each attempt at a snapshot point. It reads first whether `applied` is valid,

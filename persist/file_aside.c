@@ -41,7 +41,7 @@
 #include "lib/base/slice.h"
 #include "lib/base/xassert.h"
 #include "persist/last_save.h"
-#include "persist/seen.h"
+#include "persist/dbfile_seen.h"
 
 /* Linux 6.1 added two fields to struct statx. A program that is built with older headers finds them by their offset. */
 #define DIO_ALIGN_AT 0x98
@@ -316,7 +316,7 @@ static bool
 keep_other(struct file_aside *f)
 {
     char kept[FILE_ASIDE_NAME_MAX + 64];
-    const struct kept_file there = kept_look(f->dir, f->name);
+    const struct kept_file there = kept_stat(f->dir, f->name);
     if (!f->guarded || there.bytes == 0 || kept_is_same(&there, &f->replaces))
         return true;
     kept_name(f->dir, f->name, kept, sizeof kept);
@@ -333,13 +333,13 @@ put_in_place(struct file_aside *f)
 {
     if (!keep_other(f))
         return;
-    const struct kept_file written = kept_look(f->dir, f->temp);
+    const struct kept_file written = kept_stat(f->dir, f->temp);
     if (f->guarded) {
         last_save_write(f->dir, LAST_SAVE_LATEST, &written);
-        f->fingerprint = seen_fingerprint(f->dir, f->temp);
+        f->fingerprint = dbfile_seen_fingerprint(f->dir, f->temp);
         last_save_add_snapshot(f->dir, f->fingerprint);
     }
-    const uint64_t replaced = f->guarded ? seen_fingerprint(f->dir, f->name) : 0;
+    const uint64_t replaced = f->guarded ? dbfile_seen_fingerprint(f->dir, f->name) : 0;
     int old = openat(f->dir, f->name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     if (old < 0 && errno != ENOENT)
         log_notice("cannot open %s to free its disk space gradually, so other disk writes may stall briefly: %s", f->name, strerror(errno));
@@ -351,7 +351,7 @@ put_in_place(struct file_aside *f)
         f->kept = true;
     if (f->kept && f->guarded)
         last_save_drop_snapshot(f->dir, replaced);
-    f->file = kept_look(f->dir, f->name);
+    f->file = kept_stat(f->dir, f->name);
     forget(f, old);
 }
 

@@ -31,7 +31,7 @@ struct file_aside_end {
     const char *why; /* what failed, in words; "" if nothing did */
     uint64_t bytes;  /* that were written */
     struct kept_file file; /* the one that stands in its place, if it is kept */
-    uint64_t fingerprint;  /* of that file (seen.h), if `replaces` was given */
+    uint64_t fingerprint;  /* of that file (dbfile_seen.h), if `replaces` was given */
 };
 typedef void file_aside_finished_fn(void *arg, const struct file_aside_end *end);
 

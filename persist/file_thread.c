@@ -105,7 +105,7 @@ create(struct file_thread *t, const char *name)
 {
     sigset_t all, before;
     sigfillset(&all);
-    sigdelset(&all, SIGBUS); /* lib/base/mapped.h */
+    sigdelset(&all, SIGBUS); /* lib/base/mapped_file.h */
     pthread_sigmask(SIG_SETMASK, &all, &before);
     int error = pthread_create(&t->thread, NULL, run, t);
     pthread_sigmask(SIG_SETMASK, &before, NULL);

@@ -4,10 +4,11 @@
  * (base/kept.h). The file kvstash.saved has a line for each enum last_save_line: inode, bytes and time
  * of the last change, each as 16 hexadecimal digits.
  *
- * A third line says which snapshot the append-only file belongs to: two fingerprints (seen.h), and
- * an enum last_save_log, in the same form. During a save they are those of the old file and the new
- * one. Afterwards they differ only if the save had another dbfilename, or somebody had replaced the
- * file. That line is synced, because a start after a power cut decides by it.
+ * A third line says which snapshot the append-only file belongs to: two fingerprints
+ * (dbfile_seen.h), and an enum last_save_log, in the same form. During a save they are those of the
+ * old file and the new one. Afterwards they differ only if the save had another dbfilename, or
+ * somebody had replaced the file. That line is synced, because a start after a power cut decides by
+ * it.
  *
  * Process: persister, master at its start. Locks: none. Crash: it is written before the snapshot
  * takes its name, so at worst a start keeps one file too many. Fails: likewise.

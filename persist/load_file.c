@@ -23,7 +23,7 @@ fail(char *why, size_t room, const char *path, const char *what, const char *rem
 static void
 describe_read_error(const struct load_file *f)
 {
-    snprintf(f->why, f->room, "%s: " MAPPED_ERROR_FORMAT "; see the kernel's log, then start again, or load a backup with --restore-from", f->path,
+    snprintf(f->why, f->room, "%s: " MAPPED_FILE_ERROR_FORMAT "; see the kernel's log, then start again, or load a backup with --restore-from", f->path,
         f->map.readable);
 }
 
@@ -40,9 +40,9 @@ on_read_error(void *arg)
 static bool
 is_loadable(struct load_file *f, char *why, size_t room)
 {
-    const char *packed = packed_how(f->bytes, f->n);
+    const char *packed = packed_advice(f->bytes, f->n);
     const bool is_part = rdb_dragonfly_is_dfs(f->path, f->bytes, f->n);
-    if (!packed && !is_part && mapped_is_whole(&f->map))
+    if (!packed && !is_part && mapped_file_is_whole(&f->map))
         return true;
     if (packed)
         snprintf(why, room, "%s %s", f->path, packed);
@@ -56,7 +56,7 @@ static bool
 map_file(struct load_file *f, int fd, size_t n)
 {
     char why[RDB_ENVELOPE_WHY_MAX];
-    if (!mapped_open(&f->map, fd, n))
+    if (!mapped_file_open(&f->map, fd, n))
         return fail(f->why, f->room, f->path, strerror(errno), "free memory");
     f->map.on_error = on_read_error;
     f->map.arg = f;
@@ -103,10 +103,10 @@ load_file_close(struct load_file *f)
 {
     if (f->n == 0)
         return true;
-    const bool whole = mapped_is_whole(&f->map);
+    const bool whole = mapped_file_is_whole(&f->map);
     if (!whole)
         describe_read_error(f); /* the reader may have written what it thinks of the zeros */
-    mapped_close(&f->map);
+    mapped_file_close(&f->map);
     f->n = 0;
     return whole;
 }

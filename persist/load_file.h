@@ -1,6 +1,6 @@
 /* load_file.h - a file that a start loads, mapped for reading.
  *
- * Nothing that a reader has found counts unless load_file_close returns true (lib/base/mapped.h).
+ * Nothing that a reader has found counts unless load_file_close returns true (lib/base/mapped_file.h).
  *
  * Process: any; one thread opens and closes. Locks: none.
  */
@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/base/mapped.h"
+#include "lib/base/mapped_file.h"
 #include "runtime/server/loading.h"
 
 struct load_file {
@@ -25,7 +25,7 @@ struct load_file {
     /* own */
     char *why;
     size_t room;
-    struct mapped map;
+    struct mapped_file map;
 };
 
 /* False: why is a sentence with file and remedy. *f and why must stay in place until the file is closed. */

@@ -1,5 +1,5 @@
 /* loader_main.c - a loader's process does a part of the load at a start, and waits for the others. Later loaders help with a full
- * sync (load_team.h).
+ * sync (load_parallel.h).
  *
  * A load is made in attempts. All loaders join an attempt, one of them wipes the keyspace, all load. A loader that dies leaves a
  * half-made keyspace, in which nothing can be found again; its heir, who sees that it had joined, raises the attempt's number, and
@@ -16,7 +16,7 @@
 #include "runtime/memory/db_usage.h"
 #include "runtime/exec/keyspace_flush.h"
 #include "persist/load_cluster.h"
-#include "persist/load_team.h"
+#include "persist/load_parallel.h"
 #include "persist/loader.h"
 #include "runtime/server/process.h"
 
@@ -156,6 +156,6 @@ loader_main(const struct heritage *h, unsigned slot)
         load_at_start(h, slot, parts);
     else
         process_up(h, slot);
-    load_team_help(h, slot);
+    load_parallel_help(h, slot);
     process_end(h, slot);
 }

@@ -13,7 +13,7 @@
 struct aof;
 struct feed;
 struct reread;
-struct seen_watch;
+struct dbfile_watch;
 struct sync_files;
 
 struct persister {
@@ -28,9 +28,9 @@ struct persister {
     struct aof *aof;
     struct feed *feed;
     int memory;                 /* the file of that copy, if it can lie nowhere else; -1: it lies in the data directory */
-    bool copies;                /* a full copy for followers is being made, and has its cut (copies.c) */
+    bool copies;                /* a full copy for followers is being made, and has its cut (full_sync_save.c) */
     struct reread *reread;
-    struct seen_watch *watch;
+    struct dbfile_watch *watch;
     struct sync_files *sync_files;
     struct snapshot *snapshot;
     struct saves saves;

@@ -21,11 +21,11 @@
 #include "lib/base/fd.h"
 #include "lib/base/log/log.h"
 #include "persist/aof.h"
-#include "persist/copies.h"
+#include "persist/full_sync_save.h"
 #include "persist/feed.h"
 #include "persist/persister.h"
 #include "persist/reread.h"
-#include "persist/seen_watch.h"
+#include "persist/dbfile_watch.h"
 #include "persist/sync_files.h"
 #include "runtime/memory/reserve.h"
 #include "runtime/server/doze.h"
@@ -125,7 +125,7 @@ end_as_orphan(struct persister *p)
             shm_recover_slot(r, slot, atomic_load(&r->slots[slot].generation));
     p->recovered = true;
     feed_turn(p->feed);
-    if (feed_is_through(p->feed))
+    if (feed_is_caught_up(p->feed))
         _exit(1);
 }
 
@@ -134,7 +134,7 @@ static bool
 may_doze(const struct persister *p)
 {
     return doze_is_on(p->engine.control) && !shm_ring_used_for(p->engine.region, SHM_RING_STREAM) && aof_is_idle(p->aof) &&
-        !snapshot_runs(p->snapshot) && seen_watch_is_idle(p->watch);
+        !snapshot_runs(p->snapshot) && dbfile_watch_is_idle(p->watch);
 }
 
 static void
@@ -146,7 +146,7 @@ on_before_wait(struct ev_loop *loop, ev_prepare *w, int events)
     bool rereading = reread_turn(p->reread);
     bool soon = aof_turn(p->aof) || rereading;
     soon |= feed_turn(p->feed);
-    copies_turn(p);
+    full_sync_save_turn(p);
     if (process_is_orphan())
         end_as_orphan(p);
     p->again.repeat = soon || process_is_orphan() || !feed_sleep(p->feed) ? SOON_S : 0.;
@@ -182,8 +182,8 @@ on_cron(struct ev_loop *loop, ev_timer *t, int events)
         usage_publish(&p->engine);
     shm_ring_back_rest(&p->engine.tx, clock_ns());
     saves_look(&p->saves);
-    seen_watch_tick(p->watch);
-    sync_files_look(p->sync_files);
+    dbfile_watch_tick(p->watch);
+    sync_files_check(p->sync_files);
 }
 
 /* Its being started is what wakes the loop. */
@@ -303,17 +303,17 @@ persister_main(const struct heritage *h, unsigned slot)
     start_snapshots(&p);
     start_watchers(&p);
     p.engine.tx.gate = SHM_TX_TURNS_BACK;
-    copies_open(&p);
+    full_sync_save_open(&p);
     p.aof = aof_open(&p);
     p.reread = reread_open(&p);
-    p.watch = seen_watch_open(&p);
-    p.sync_files = p.watch ? sync_files_open(&p, seen_watch_thread(p.watch)) : NULL;
+    p.watch = dbfile_watch_open(&p);
+    p.sync_files = p.watch ? sync_files_open(&p, dbfile_watch_thread(p.watch)) : NULL;
     if (!p.aof || !p.reread || !p.sync_files)
         give_up(&p, "start", "its threads");
     atomic_store(&p.shared->trouble_since_ns, 0);
     process_up(h, slot);
     ev_run(p.loop, 0);
-    seen_watch_close(p.watch);
+    dbfile_watch_close(p.watch);
     sync_files_close(p.sync_files);
     reread_close(p.reread);
     aof_close(p.aof);

@@ -58,7 +58,7 @@ answer_if_log_synced(struct received_save *s, uint64_t asked)
 }
 
 void
-received_save_look(struct received_save *s)
+received_save_check(struct received_save *s)
 {
     const uint64_t asked = atomic_load(&received_state(s)->asked);
     if (asked == atomic_load(&received_state(s)->saved))

@@ -27,7 +27,7 @@ struct received_save {
 /* A full sync has loaded so many keys. They count as unsaved changes from now on. */
 void received_save_note_copy(struct received_save *s, uint64_t keys);
 /* Answers the requests that need no snapshot. Call it several times a second. */
-void received_save_look(struct received_save *s);
+void received_save_check(struct received_save *s);
 /* Should a snapshot begin now? */
 bool received_save_is_due(const struct received_save *s);
 /* A save has succeeded or failed. number: the last request when it began. */

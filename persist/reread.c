@@ -27,7 +27,7 @@
 #include "runtime/exec/keyspace_flush.h"
 #include "persist/snapshot.h"
 #include "persist/aof.h"
-#include "persist/load_team.h"
+#include "persist/load_parallel.h"
 #include "persist/loader.h"
 #include "persist/persister.h"
 #include "persist/sync_files.h"
@@ -77,7 +77,7 @@ reread_open(struct persister *p)
     r->p = p;
     r->sh = &p->engine.control->loading;
     loader_init(&r->loader, &p->engine, 0, 1);
-    load_team_dismiss(&r->loader, p->heritage);
+    load_parallel_dismiss_loaders(&r->loader, p->heritage);
     return r;
 }
 
@@ -132,7 +132,7 @@ answer(struct reread *r, enum loading_reloaded result)
 {
     r->p->engine.tx.gate = SHM_TX_TURNS_BACK;
     r->step = IDLE;
-    load_team_dismiss(&r->loader, r->p->heritage);
+    load_parallel_dismiss_loaders(&r->loader, r->p->heritage);
     if (wants(r, LOADING_RELOAD_COPY))
         drop_copy(r);
     order_answer(order(r, ORDER_RELOAD), r->asked.number, result);
@@ -233,7 +233,7 @@ go_through(struct reread *r, bool checks)
     r->loader.replace = wants(r, LOADING_RELOAD_MERGE);
     r->loader.expires_nothing = wants(r, LOADING_RELOAD_COPY);
     r->loader.attempt = atomic_load(&r->sh->attempt);
-    return load_team_run(&r->loader, r->p->heritage);
+    return load_parallel_run(&r->loader, r->p->heritage);
 }
 
 static enum load_result
@@ -268,7 +268,7 @@ copy_outdates_disk(const struct reread *r)
 {
     char file[PARAM_TEXT_MAX];
     config_read_text(&r->p->engine, PARAM_DBFILENAME, file);
-    return votes_has_any_data(&r->p->engine) || has_log(r) || kept_look(r->p->dir, file).inode != 0;
+    return votes_has_any_data(&r->p->engine) || has_log(r) || kept_stat(r->p->dir, file).inode != 0;
 }
 
 static void
@@ -325,7 +325,7 @@ static bool
 passes_check(struct reread *r)
 {
     if (wants(r, LOADING_RELOAD_COPY))
-        load_team_gather(&r->loader, r->p->heritage);
+        load_parallel_request_loaders(&r->loader, r->p->heritage);
     if (has_nothing_to_lose(r))
         return true;
     enum load_result result = go_through(r, true);
@@ -364,7 +364,7 @@ is_only_copy(const struct reread *r)
 static enum kept_worth
 worth_of_snapshot(const struct reread *r, const char *file)
 {
-    const uint64_t bytes = kept_look(r->p->dir, file).bytes;
+    const uint64_t bytes = kept_stat(r->p->dir, file).bytes;
     const bool is_as_large = atomic_load(&r->sh->total_bytes) >= bytes - bytes / TAIL_PART;
     return wants(r, LOADING_RELOAD_TAIL) && is_as_large ? KEPT_SUPERSEDED : KEPT_LAST_COPY;
 }
@@ -463,7 +463,7 @@ begin_save(struct reread *r)
 {
     char file[PARAM_TEXT_MAX];
     config_read_text(&r->p->engine, PARAM_DBFILENAME, file);
-    r->had_snapshot = kept_look(r->p->dir, file).inode != 0;
+    r->had_snapshot = kept_stat(r->p->dir, file).inode != 0;
     r->shares_save = order_is_open(order(r, ORDER_SAVE));
     r->save = order_give(r->p->engine.control, ORDER_SAVE, 0);
     r->step = SAVES;
@@ -481,7 +481,7 @@ choose_last_snapshot(struct reread *r)
 {
     char file[PARAM_TEXT_MAX];
     config_read_text(&r->p->engine, PARAM_DBFILENAME, file);
-    r->keeps = r->had_snapshot = kept_look(r->p->dir, file).bytes != 0;
+    r->keeps = r->had_snapshot = kept_stat(r->p->dir, file).bytes != 0;
     r->step = SAVED;
 }
 

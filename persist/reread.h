@@ -15,7 +15,7 @@
  * A replica that has nothing to lose does not check the copy before the load.
  * An order to take another role during that save cancels the full sync.
  *
- * Process: persister; loaders help with a full copy (load_team.h). Locks: see shm_gate.h. Crash: with the data whole the successor begins anew, and gives
+ * Process: persister; loaders help with a full copy (load_parallel.h). Locks: see shm_gate.h. Crash: with the data whole the successor begins anew, and gives
  * up what kills it in the check; in the load it wipes and loads again, a few times, and then the server ends.
  */
 #ifndef KVSTASH_PERSIST_REREAD_H

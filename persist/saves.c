@@ -20,7 +20,7 @@
 #include "lib/base/kept_replaced.h"
 #include "lib/base/log/log.h"
 #include "persist/last_save.h"
-#include "persist/seen.h"
+#include "persist/dbfile_seen.h"
 #include "replication/replica/emptied.h"
 #include "replication/replica/replica.h"
 #include "runtime/memory/room.h"
@@ -89,7 +89,7 @@ note_success(struct saves *s, const struct snapshot_result *r, int64_t now_ms)
     s->shared->file = r->file;
     last_save_note(&s->shared->known, s->name, r->file_ticket, r->file_ticket);
     if (has_watched_name(s))
-        seen_saved(&s->engine->control->persist.seen, r->fingerprint, r->file.inode, now_ms);
+        dbfile_seen_saved(&s->engine->control->persist.seen, r->fingerprint, r->file.inode, now_ms);
     atomic_store(&s->shared->changes, s->changes);
     atomic_store(&s->shared->last_s, now_ms / 1000);
     atomic_store(&s->shared->last_failed, 0);
@@ -391,7 +391,7 @@ saves_look(struct saves *s)
     take_cancel(s);
     make_way(s);
     yield_to_writes(s);
-    received_save_look(&s->received);
+    received_save_check(&s->received);
     if (!emptied_by_full_sync(s->engine->control) && !order_is_open(order(s, ORDER_RELOAD)))
         keep_last_copy(s);
     if (snapshot_runs(s->snapshot) || first_base_runs(p) || atomic_load(&p->default_log.takes_room) ||

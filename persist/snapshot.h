@@ -5,7 +5,7 @@
  * buffers, and has a file thread write them aside (file_aside.h). Readers and writers never wait for it longer than for
  * one step under one shard's lock.
  *
- * One at a time, for whoever asks first: a save (saves.h), the base of an append-only file, a copy for followers (copies.h). Who finds one running waits
+ * One at a time, for whoever asks first: a save (saves.h), the base of an append-only file, a copy for followers (full_sync_save.h). Who finds one running waits
  * for its end and asks again.
  *
  *     struct snapshot_order o = {.purpose = SNAPSHOT_AOF_BASE, .dir = aofdir, .name = "appendonly.aof.2.base.rdb",

@@ -141,14 +141,14 @@ put_ns(const char *path)
     return stat(path, &st) == 0 && stat(slash ? folder : ".", &above) == 0 ? put_in_ns(&st, &above) : 0;
 }
 
-struct seen_file
+struct dbfile_seen_file
 survey_look(int dir, const char *name)
 {
     struct stat st, above;
-    const uint64_t fingerprint = seen_fingerprint(dir, name);
+    const uint64_t fingerprint = dbfile_seen_fingerprint(dir, name);
     if (fstatat(dir, name, &st, 0) != 0 || fstat(dir, &above) != 0)
-        return (struct seen_file){0};
-    return (struct seen_file){.fingerprint = fingerprint != 0 ? fingerprint : seen_of_length((uint64_t)st.st_size),
+        return (struct dbfile_seen_file){0};
+    return (struct dbfile_seen_file){.fingerprint = fingerprint != 0 ? fingerprint : dbfile_seen_of_length((uint64_t)st.st_size),
         .put_ns = put_in_ns(&st, &above), .changed_ns = ns_of(st.st_ctim), .bytes = (uint64_t)st.st_size, .inode = st.st_ino};
 }
 
@@ -178,7 +178,7 @@ has_envelope(const char *path)
     const ssize_t n = fd >= 0 ? pread(fd, head, sizeof head, 0) : -1;
     if (fd >= 0)
         close(fd);
-    return n > 0 && rdb_envelope_is(&(struct mapped){.bytes = head, .n = (size_t)n});
+    return n > 0 && rdb_envelope_is(&(struct mapped_file){.bytes = head, .n = (size_t)n});
 }
 
 static void
@@ -188,8 +188,8 @@ survey_rdb(struct survey_file *f)
     mode_t mode;
     if (!is_there(f, &mode))
         return;
-    f->file = kept_look(AT_FDCWD, f->path);
-    f->fingerprint = seen_fingerprint(AT_FDCWD, f->path);
+    f->file = kept_stat(AT_FDCWD, f->path);
+    f->fingerprint = dbfile_seen_fingerprint(AT_FDCWD, f->path);
     kept_name(AT_FDCWD, f->path, f->kept, sizeof f->kept);
     if (S_ISDIR(mode)) {
         cannot(f, "%s is a directory, but dbfilename must be a file; move it away, or change dbfilename", f->path);
@@ -481,7 +481,7 @@ survey_named(struct survey_file *f, const char *path, const struct survey_names 
     if (f->why[0] || !load_file_open(&file, f->path, f->why, sizeof f->why))
         return LOADING_NOTHING;
     f->there = true;
-    f->file = kept_look(AT_FDCWD, f->path);
+    f->file = kept_stat(AT_FDCWD, f->path);
     bool rdb = rdb_in_is_rdb(file.bytes, file.n);
     if (rdb && !ends_with(f->path, ".aof"))
         look_at_rdb(f, &file);

@@ -14,7 +14,7 @@
 
 #include "lib/base/kept.h"
 #include "persist/last_save.h"
-#include "persist/seen.h"
+#include "persist/dbfile_seen.h"
 #include "runtime/server/loading.h"
 
 #define SURVEY_WHY_MAX 10240u
@@ -33,7 +33,7 @@ struct survey_file {
     uint64_t group; /* the ID of the group whose member saved it; 0: it does not say */
     uint64_t bytes;          /* all files of a log together */
     struct kept_file file;   /* of a snapshot */
-    uint64_t fingerprint;    /* of the content of a file in the data directory (seen.h); 0: it is absent, or cannot be read */
+    uint64_t fingerprint;    /* of the content of a file in the data directory (dbfile_seen.h); 0: it is absent, or cannot be read */
     bool unpacked;           /* a reader needs a copy of it on the disk (load_file.h) */
     bool looks_whole;        /* it begins and ends as a snapshot does */
     bool saved;              /* it is the snapshot that a server of this directory wrote last */
@@ -77,7 +77,7 @@ struct survey_names {
 
 void survey_take(struct survey *s, const struct survey_names *names);
 /* Only the fingerprint, the length and the times of a snapshot in that directory. Any thread may call it. */
-struct seen_file survey_look(int dir, const char *name);
+struct dbfile_seen_file survey_look(int dir, const char *name);
 /* What a named file is: RDB, manifest or append-only file. A directory stands for the log whose own it is, or for the log or the
  * snapshot in a copy of a data directory. NOTHING: f->why. */
 enum loading_source survey_named(struct survey_file *f, const char *path, const struct survey_names *names);

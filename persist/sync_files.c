@@ -107,7 +107,7 @@ on_replaced_measured(struct file_job *job)
 /* ---- both ------------------------------------------------------------------------------------ */
 
 void
-sync_files_look(struct sync_files *f)
+sync_files_check(struct sync_files *f)
 {
     char line[HISTORY_FILE_LINE];
     if (f->is_busy)

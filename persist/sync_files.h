@@ -19,7 +19,7 @@ struct sync_files *sync_files_open(struct persister *p, struct file_thread *thre
 /* The thread must have stopped. */
 void sync_files_close(struct sync_files *f);
 /* Call it several times a second. */
-void sync_files_look(struct sync_files *f);
+void sync_files_check(struct sync_files *f);
 /* A snapshot of replaced data has just been kept. */
 void sync_files_count(struct sync_files *f);
 

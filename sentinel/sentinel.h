@@ -55,7 +55,7 @@ enum reconf_step { RECONF_NONE, RECONF_SENT, RECONF_BEGUN, RECONF_DONE };
 struct server_state {
     int64_t at_ms, asked_ms; /* when it arrived; when it was requested, 0: answered */
     int64_t role_sent_ms;    /* the last role command */
-    uint64_t token, leads, led, data, offset;
+    uint64_t token, primary_token, last_primary_token, data, offset;
     uint64_t written; /* no write lies between this offset and that one */
     int64_t priority, lease_ms, lasts_ms, clock_ns;
     bool complete, managed, is_primary;
@@ -104,7 +104,7 @@ server_state_is_loading(const struct server_state *o)
 static inline bool
 server_state_is_blank(const struct server_state *o)
 {
-    return !o->leads && !o->led && !o->data;
+    return !o->primary_token && !o->last_primary_token && !o->data;
 }
 
 /* A data server. */
@@ -391,7 +391,7 @@ struct settings {
     bool audits;  /* acl-audit */
     int64_t announce_port;
     bool resolve, announce_names, deny_scripts;
-    char *page;        /* where the page and metrics are served, as place_split takes it */
+    char *page;        /* where the page and metrics are served, as listen_address_split takes it */
     bool page_tls;     /* over TLS */
     bool open;         /* protected-mode no: they are shown to all machines without a password */
     char *etcd;        /* URLs of an external etcd */

@@ -12,7 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "lib/base/allowed.h"
+#include "lib/base/syscall_probe.h"
 #include "lib/base/clock.h"
 #include "shm/alloc/shm_back.h"
 #include "shm/shm_crash.h"
@@ -187,7 +187,7 @@ watch(const struct shm_region *r, unsigned n, struct futex_waitv *w)
 static bool
 sleep_on(const struct futex_waitv *w, int count, const struct timespec *until)
 {
-    return allowed(ALLOWED_WAITV) &&
+    return syscall_probe_allows(SYSCALL_PROBE_FUTEX_WAITV) &&
         (syscall(SYS_futex_waitv, w, count, 0, until, CLOCK_MONOTONIC) >= 0 || errno == EAGAIN || errno == EINTR || errno == ETIMEDOUT);
 }
 

@@ -321,7 +321,7 @@ disconnect_cron(struct worker *w)
 {
     int64_t now = clock_wall_ms();
     for (unsigned i = 0; i < DISCONNECT_KINDS; i++) {
-        uint64_t n = log_quota_rest(&w->disconnects[i], kinds[i].period_ms, now);
+        uint64_t n = log_quota_take_suppressed(&w->disconnects[i], kinds[i].period_ms, now);
         struct log_record r;
         if (n == 0)
             continue;

@@ -83,7 +83,7 @@ static void
 on_secret(const SSL *ssl, const char *line)
 {
     struct tls_conn *t = BIO_get_data(SSL_get_rbio(ssl));
-    tls_records_hear(&t->records, line);
+    tls_records_note_secret(&t->records, line);
 }
 
 /* Makes a context of the copy. Without memory for it the one before stays. */
@@ -268,7 +268,7 @@ write_close_notify(struct conn *c)
         return;
     }
     conn_table_wipe(c->session.fd);
-    tls_records_bye(&t->records, &t->sealed);
+    tls_records_seal_alert(&t->records, &t->sealed);
 }
 
 void

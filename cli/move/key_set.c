@@ -15,9 +15,9 @@ hash_of(uint64_t db, struct resp_arg name)
 bool
 key_set_has(const struct key_set *s, uint64_t db, struct resp_arg name)
 {
-    for (struct hashed_node *n = hashed_find(&s->table, hash_of(db, name)); n;
-         n = hashed_again(n)) {
-        const struct set_key *key = HASHED_OWNER(n, struct set_key, node);
+    for (struct hash_table_node *n = hash_table_find(&s->table, hash_of(db, name)); n;
+         n = hash_table_find_next(n)) {
+        const struct set_key *key = HASH_TABLE_OWNER(n, struct set_key, node);
         if (key->db == db && key->name.len == name.len &&
             memcmp(key->name.data, name.data, name.len) == 0)
             return true;
@@ -36,7 +36,7 @@ key_set_add(struct key_set *s, uint64_t db, struct resp_arg name)
         key->name = (struct resp_arg){
             .data = memcpy(key + 1, name.data, name.len), .len = name.len};
     }
-    if (!key || !hashed_add(&s->table, &key->node, hash_of(db, name))) {
+    if (!key || !hash_table_add(&s->table, &key->node, hash_of(db, name))) {
         s->has_failed = true;
         free(key);
     }
@@ -46,15 +46,15 @@ struct key_set
 key_set_detach(struct key_set *s)
 {
     const struct key_set keys = *s;
-    s->table = (struct hashed){0};
+    s->table = (struct hash_table){0};
     return keys;
 }
 
 struct set_key *
 key_set_take(struct key_set *s)
 {
-    struct hashed_node *n = hashed_take(&s->table);
-    return n ? HASHED_OWNER(n, struct set_key, node) : NULL;
+    struct hash_table_node *n = hash_table_take(&s->table);
+    return n ? HASH_TABLE_OWNER(n, struct set_key, node) : NULL;
 }
 
 void
@@ -62,6 +62,6 @@ key_set_clear(struct key_set *s)
 {
     for (struct set_key *key; (key = key_set_take(s));)
         free(key);
-    hashed_close(&s->table);
+    hash_table_close(&s->table);
     *s = (struct key_set){0};
 }

@@ -5,18 +5,18 @@
 #ifndef KVSTASH_CLI_KEY_SET_H
 #define KVSTASH_CLI_KEY_SET_H
 
-#include "lib/base/hashed.h"
+#include "lib/base/hash_table.h"
 #include "lib/resp/resp_parse.h"
 
 struct set_key {
-    struct hashed_node node;
+    struct hash_table_node node;
     uint64_t db;
     struct resp_arg name; /* points behind this struct */
 };
 
 /* Zeroed is empty. */
 struct key_set {
-    struct hashed table;
+    struct hash_table table;
     bool has_failed;
 };
 

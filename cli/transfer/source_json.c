@@ -161,7 +161,7 @@ lines_next(struct source *s, struct item *item)
         return end_lines(l);
     item->place = l->at;
     l->open_exports += ends_with(line, n, VALUE_FIRST_END) - ends_with(line, n, VALUE_LAST_END);
-    size_t wrong = text_first_wrong(line, n);
+    size_t wrong = text_first_invalid(line, n);
     if (wrong < n) {
         snprintf(s->error, SOURCE_ERROR_MAX, "%s: line %" PRIu64 ": byte %zu is 0x%02x, which is not UTF-8: the file is in "
                                                                  "a code page, such as cp1252; iconv -f cp1252 -t utf-8 "

@@ -29,7 +29,7 @@ struct writing {
 static bool
 is_text(const char *bytes, size_t n)
 {
-    return text_first_wrong(bytes, n) == n;
+    return text_first_invalid(bytes, n) == n;
 }
 
 /* Bytes as JSON: a string, or base64. */

@@ -145,7 +145,7 @@ parse_line(struct acl_file *f, const struct line *l, bool channels)
 static void
 free_users(struct acl_file *f)
 {
-    hashed_close(&f->by_name);
+    hash_table_close(&f->by_name);
     while (f->n > 0)
         acl_user_free(f->user[--f->n]);
 }

@@ -18,9 +18,9 @@
 struct acl_file {
     struct acl_user **user; /* in the order of the lines */
     unsigned n, room;
-    struct hashed by_name; /* the same users; not usable once a caller has taken one */
-    bool partial;          /* acl_file_read_known */
-    struct buf errors;     /* sentences, each followed by a blank; empty: there was no mistake */
+    struct hash_table by_name; /* the same users; not usable once a caller has taken one */
+    bool partial;              /* acl_file_read_known */
+    struct buf errors; /* sentences, each followed by a blank; empty: there was no mistake */
 };
 
 /* name: of the file, for the errors. all_channels: as for acl_rules_apply. False: there are errors,

@@ -7,17 +7,17 @@
 
 /* The hash needs no secret, because only administrators name users. */
 bool
-acl_names_add(struct hashed *table, struct acl_user *u)
+acl_names_add(struct hash_table *table, struct acl_user *u)
 {
-    return hashed_add(table, &u->node, XXH3_64bits(u->name, u->name_len));
+    return hash_table_add(table, &u->node, XXH3_64bits(u->name, u->name_len));
 }
 
 struct acl_user *
-acl_names_find(const struct hashed *table, const char *name, size_t len)
+acl_names_find(const struct hash_table *table, const char *name, size_t len)
 {
     const uint64_t hash = XXH3_64bits(name, len);
-    for (struct hashed_node *n = hashed_find(table, hash); n; n = hashed_again(n)) {
-        struct acl_user *u = HASHED_OWNER(n, struct acl_user, node);
+    for (struct hash_table_node *n = hash_table_find(table, hash); n; n = hash_table_find_next(n)) {
+        struct acl_user *u = HASH_TABLE_OWNER(n, struct acl_user, node);
         if (u->name_len == len && memcmp(u->name, name, len) == 0)
             return u;
     }

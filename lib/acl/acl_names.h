@@ -9,12 +9,12 @@
 #define KVSTASH_ACL_ACL_NAMES_H
 
 #include "lib/acl/acl_user.h"
-#include "lib/base/hashed.h"
+#include "lib/base/hash_table.h"
 
 /* False: no memory, and the table is unchanged. */
-bool acl_names_add(struct hashed *table, struct acl_user *u);
+bool acl_names_add(struct hash_table *table, struct acl_user *u);
 /* NULL: the table has no user of this name. */
-struct acl_user *acl_names_find(const struct hashed *table, const char *name, size_t len);
+struct acl_user *acl_names_find(const struct hash_table *table, const char *name, size_t len);
 
 /* The user that all servers of a group or cluster have for each other's sentinels. */
 #define SENTINEL_SHARED_USER "(sentinel)"

@@ -11,7 +11,7 @@
 #define KVSTASH_ACL_ACL_USER_H
 
 #include "lib/acl/acl_commands.h"
-#include "lib/base/hashed.h"
+#include "lib/base/hash_table.h"
 
 #define ACL_HASH_DIGITS 64 /* hexadecimal digits of a password's SHA-256 */
 #define ACL_DEFAULT "default"
@@ -73,7 +73,7 @@ struct acl_user {
     uint64_t changed; /* the number of the user's last change */
     /* acl_users.h uses these: */
     unsigned refs;
-    struct hashed_node node;
+    struct hash_table_node node;
     bool listed;
     uint64_t seen;
     char *name; /* owned, with a NUL after it */

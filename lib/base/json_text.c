@@ -30,7 +30,7 @@ put_part(char *to, const char *text, const char *stop, const char *end, const ch
         unsigned char c = (unsigned char)*text;
         if (text == *wrong) {
             to = stpcpy(to, "\\ufffd");
-            *wrong = text + 1 + text_first_wrong(text + 1, (size_t)(end - text - 1));
+            *wrong = text + 1 + text_first_invalid(text + 1, (size_t)(end - text - 1));
         } else if (c < ' ' || c == '"' || c == '\\' || c == 127) {
             to = put_escaped(to, c);
         } else {
@@ -44,7 +44,7 @@ char *
 json_text_put(char *to, const char *text)
 {
     const char *end = text + strlen(text);
-    const char *wrong = text + text_first_wrong(text, (size_t)(end - text));
+    const char *wrong = text + text_first_invalid(text, (size_t)(end - text));
     *to++ = '"';
     to = put_part(to, text, end, end, &wrong);
     *to++ = '"';
@@ -55,7 +55,7 @@ json_text_put(char *to, const char *text)
 void
 json_text_append_bytes(struct buf *out, const char *bytes, size_t n)
 {
-    const char *end = bytes + n, *wrong = bytes + text_first_wrong(bytes, n);
+    const char *end = bytes + n, *wrong = bytes + text_first_invalid(bytes, n);
     buf_append(out, "\"", 1);
     while (bytes < end && buf_reserve(out, ESCAPED_MAX * PART)) {
         const char *stop = end - bytes > PART ? bytes + PART : end;

@@ -38,7 +38,7 @@ last_part(const char *path)
 }
 
 struct kept_file
-kept_look(int dir, const char *name)
+kept_stat(int dir, const char *name)
 {
     struct stat st;
     if (fstatat(dir, name, &st, 0) != 0 || !S_ISREG(st.st_mode))
@@ -96,7 +96,7 @@ static void
 note_second_name(void *arg, int folder, const char *entry)
 {
     struct second_name *s = arg;
-    const struct kept_file there = kept_look(folder, entry);
+    const struct kept_file there = kept_stat(folder, entry);
     if (kept_is_same(&there, &s->of))
         snprintf(s->entry, sizeof s->entry, "%s", entry);
 }
@@ -105,7 +105,7 @@ note_second_name(void *arg, int folder, const char *entry)
 void
 kept_name_as(int dir, const char *name, enum kept_kind kind, char *kept, size_t room)
 {
-    struct second_name s = {.of = kept_look(dir, name)};
+    struct second_name s = {.of = kept_stat(dir, name)};
     const int folder_len = (int)(last_part(name) - name);
     kept[0] = '\0';
     if (s.of.bytes == 0)
@@ -147,7 +147,7 @@ kept_is_name(const char *entry, const char *name, enum kept_kind kind)
 bool
 kept_make(int dir, const char *name, const char *kept)
 {
-    const struct kept_file f = kept_look(dir, name), there = kept_look(dir, kept);
+    const struct kept_file f = kept_stat(dir, name), there = kept_stat(dir, kept);
     if (kept_is_same(&there, &f) || linkat(dir, name, dir, kept, AT_SYMLINK_FOLLOW) == 0)
         return true;
     if (errno == EROFS || errno == ENOSPC || errno == EEXIST)
@@ -189,7 +189,7 @@ measure_file(void *arg, int folder, const char *entry)
 {
     struct kept_usage *usage = arg;
     usage->count++;
-    usage->bytes += kept_look(folder, entry).bytes;
+    usage->bytes += kept_stat(folder, entry).bytes;
 }
 
 /* A link in it takes no room. */

@@ -39,7 +39,7 @@ struct kept_file {
 };
 
 /* The regular file that has the name now. */
-struct kept_file kept_look(int dir, const char *name);
+struct kept_file kept_stat(int dir, const char *name);
 bool kept_is_same(const struct kept_file *a, const struct kept_file *b);
 
 /* ---- names ---- */

@@ -75,7 +75,7 @@ update_list(int dir, const char *name, enum kept_worth worth)
     buf_init(&lines);
     read_list(dir, list);
     for (char *line = strtok_r(list, "\n", &rest); line; line = strtok_r(NULL, "\n", &rest))
-        if (strcmp(line, name) != 0 && kept_look(dir, line).inode != 0)
+        if (strcmp(line, name) != 0 && kept_stat(dir, line).inode != 0)
             buf_printf(&lines, "%s\n", line);
     if (worth == KEPT_SUPERSEDED)
         buf_printf(&lines, "%s\n", name);
@@ -98,7 +98,7 @@ static void
 add_candidate(void *arg, int folder, const char *entry)
 {
     struct candidates *c = arg;
-    const struct kept_file f = kept_look(folder, entry);
+    const struct kept_file f = kept_stat(folder, entry);
     const enum kept_worth worth = is_listed(c->list, entry) ? KEPT_SUPERSEDED : KEPT_LAST_COPY;
     if (f.bytes == 0 || worth > c->most || kept_is_same(&f, &c->present) ||
         strcmp(entry, c->spared) == 0)
@@ -122,7 +122,7 @@ compare_snapshot_names(const void *a, const void *b)
 static void
 find_candidates(struct candidates *c, int dir, const char *file)
 {
-    c->present = kept_look(dir, file);
+    c->present = kept_stat(dir, file);
     read_list(dir, c->list);
     kept_each(dir, file, KEPT_REPLACED, add_candidate, c);
     if (c->count > 0)
@@ -187,7 +187,7 @@ static void
 prune_superseded(int dir, const char *file, const char *newest, enum kept_worth worth)
 {
     struct candidates c = {.spared = newest, .most = KEPT_SUPERSEDED};
-    const uint64_t wanted = kept_look(dir, newest).bytes, available = free_bytes(dir);
+    const uint64_t wanted = kept_stat(dir, newest).bytes, available = free_bytes(dir);
     find_candidates(&c, dir, file);
     prune_snapshots(dir, &c, SUPERSEDED_MAX - (worth == KEPT_SUPERSEDED),
         wanted > available ? wanted - available : 0, "the next snapshot");
@@ -199,11 +199,11 @@ kept_replaced_add(int dir, const char *file, enum kept_worth worth)
 {
     char kept[NAME_MAX + 1];
     kept_name_as(dir, file, KEPT_REPLACED, kept, sizeof kept);
-    errno = kept_look(dir, file).bytes == 0 ? ENOENT : ENAMETOOLONG;
+    errno = kept_stat(dir, file).bytes == 0 ? ENOENT : ENAMETOOLONG;
     if (!kept[0])
         return false;
     /* If no new snapshot could be saved, the last one may be kept already, as a last copy. */
-    if (kept_look(dir, kept).inode != 0)
+    if (kept_stat(dir, kept).inode != 0)
         worth = KEPT_LAST_COPY;
     update_list(dir, kept, worth);
     if (!kept_make(dir, file, kept))

@@ -17,7 +17,7 @@
 #include <malloc.h>
 #include <stddef.h>
 
-#include "lib/base/allowed.h"
+#include "lib/base/syscall_probe.h"
 
 #if !defined(KVSTASH_WITHOUT_SECCOMP) && !defined(__SANITIZE_ADDRESS__) &&                         \
     (defined(__x86_64__) || defined(__aarch64__))
@@ -83,7 +83,9 @@ static uint64_t reported_calls[CALLS_MAX / 64];
 const char *
 seal_missing(void)
 {
-    return allowed(ALLOWED_SEAL) ? NULL : "an existing system call filter does not allow it";
+    return syscall_probe_allows(SYSCALL_PROBE_SECCOMP)
+        ? NULL
+        : "an existing system call filter does not allow it";
 }
 
 static void
@@ -251,7 +253,7 @@ seal_process(_Atomic uint64_t *refused)
 }
 
 bool
-seal_look(char name[SEAL_NAME_MAX])
+seal_next_refused(char name[SEAL_NAME_MAX])
 {
     for (unsigned i = 0; i < CALLS_MAX / 64; i++) {
         uint64_t fresh = atomic_load(&refused_calls[i]) & ~reported_calls[i];
@@ -295,7 +297,7 @@ seal_process(_Atomic uint64_t *refused)
 }
 
 bool
-seal_look(char name[SEAL_NAME_MAX])
+seal_next_refused(char name[SEAL_NAME_MAX])
 {
     (void)name;
     return false;

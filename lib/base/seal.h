@@ -26,6 +26,6 @@ bool seal_prepare(void);
 bool seal_process(_Atomic uint64_t *refused);
 /* Gets the name of a refused call that it has not reported yet. Call it until it returns false. */
 #define SEAL_NAME_MAX 32
-bool seal_look(char name[SEAL_NAME_MAX]);
+bool seal_next_refused(char name[SEAL_NAME_MAX]);
 
 #endif

@@ -6,7 +6,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "lib/base/allowed.h"
+#include "lib/base/syscall_probe.h"
 #include "lib/base/clock.h"
 
 #define WAITS_FOR_WORK 3     /* so much waiting is worth one part of work */
@@ -18,7 +18,7 @@ bool
 slice_set(uint64_t ns)
 {
     struct sched_attr a = {.size = sizeof a};
-    if (!allowed(ALLOWED_SLICES) || syscall(SYS_sched_getattr, 0, &a, sizeof a, 0) != 0)
+    if (!syscall_probe_allows(SYSCALL_PROBE_SCHED_SETATTR) || syscall(SYS_sched_getattr, 0, &a, sizeof a, 0) != 0)
         return false;
     a.size = sizeof a;
     a.sched_runtime = ns;
@@ -35,7 +35,7 @@ slice_yield(struct slice_work *w)
     w->since_ns = now;
     if (w->owed_ns > 0)
         return now;
-    if (allowed(ALLOWED_YIELD))
+    if (syscall_probe_allows(SYSCALL_PROBE_SCHED_YIELD))
         syscall(SYS_sched_yield); /* <sched.h> and the kernel's header do not go together */
     w->since_ns = clock_ns();
     w->owed_ns += (w->since_ns - now) / WAITS_FOR_WORK;

@@ -24,17 +24,17 @@ slot_set_next(const struct slot_set *s, int slot)
 }
 
 void
-slot_set_keep(struct slot_set *s, const struct slot_set *other)
+slot_set_intersect(struct slot_set *s, const struct slot_set *other)
 {
     for (size_t i = 0; i < SLOT_SET_SLOTS / 64; i++)
         s->word[i] &= other->word[i];
 }
 
 bool
-slot_set_meets(const struct slot_set *s, const struct slot_set *other)
+slot_set_overlaps(const struct slot_set *s, const struct slot_set *other)
 {
     struct slot_set both = *s;
-    slot_set_keep(&both, other);
+    slot_set_intersect(&both, other);
     return slot_set_next(&both, -1) >= 0;
 }
 

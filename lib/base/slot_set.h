@@ -36,9 +36,9 @@ unsigned slot_set_count(const struct slot_set *s);
 /* The next member above this slot; -1: there is none. To iterate, begin with -1. */
 int slot_set_next(const struct slot_set *s, int slot);
 /* Removes the slots that the other set lacks. */
-void slot_set_keep(struct slot_set *s, const struct slot_set *other);
+void slot_set_intersect(struct slot_set *s, const struct slot_set *other);
 /* Do the sets have a slot in common? */
-bool slot_set_meets(const struct slot_set *s, const struct slot_set *other);
+bool slot_set_overlaps(const struct slot_set *s, const struct slot_set *other);
 
 /* Reads slots and ranges with a blank or a comma between two: "0-5460 7000". False: the text is
  * something else, or names no slot. */

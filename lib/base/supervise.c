@@ -47,7 +47,7 @@ supervise_begin(int64_t mode)
 }
 
 void
-supervise_known(void)
+supervise_already_ready(void)
 {
     supervisor = supervisor == UPSTART ? NO : supervisor;
 }

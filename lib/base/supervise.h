@@ -14,7 +14,7 @@
 /* mode: the parameter's value. */
 void supervise_begin(int64_t mode);
 /* The supervisor already knows that this process is ready, so upstart gets no second signal. */
-void supervise_known(void);
+void supervise_already_ready(void);
 void supervise_ready(const char *status);
 void supervise_reloading(void);
 void supervise_ending(void);

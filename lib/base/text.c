@@ -68,7 +68,7 @@ text_decode(const char *bytes, size_t n, size_t *len)
 }
 
 size_t
-text_first_wrong(const char *bytes, size_t n)
+text_first_invalid(const char *bytes, size_t n)
 {
     size_t at = 0;
     while (at < n) {

@@ -15,6 +15,6 @@ bool text_is_utf16(const char *bytes, size_t n);
  * errno: ENOMEM, or EILSEQ for damaged UTF-16. */
 char *text_decode(const char *bytes, size_t n, size_t *len);
 /* The offset of the first byte that is not valid UTF-8; n: all are valid. */
-size_t text_first_wrong(const char *bytes, size_t n);
+size_t text_first_invalid(const char *bytes, size_t n);
 
 #endif

@@ -11,7 +11,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "lib/base/allowed.h"
+#include "lib/base/syscall_probe.h"
 #include "lib/base/fallback.h"
 #include "lib/base/xassert.h"
 
@@ -48,7 +48,7 @@ int
 transfers_open(struct transfers *t)
 {
     const unsigned basic = IORING_SETUP_R_DISABLED, since_6_1 = IORING_SETUP_SUBMIT_ALL | IORING_SETUP_SINGLE_ISSUER | IORING_SETUP_DEFER_TASKRUN;
-    if (!allowed(ALLOWED_TOGETHER))
+    if (!syscall_probe_allows(SYSCALL_PROBE_IO_URING))
         return EPERM;
     int rc = io_uring_queue_init(TRANSFERS_MAX, &t->ring, basic | since_6_1);
     if (rc == -EINVAL)

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "lib/base/decimal.h"
-#include "lib/base/mapped.h"
+#include "lib/base/mapped_file.h"
 #include "lib/base/time_text.h"
 #include "lib/format/aof_in.h"
 #include "lib/format/aof_replaced.h"
@@ -194,9 +194,9 @@ scan_file(struct scan *s, const char *manifest, const char *name)
     int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0)
         return fail_damaged(s, path, strerror(errno));
-    struct mapped image;
+    struct mapped_file image;
     char why[RDB_ENVELOPE_WHY_MAX];
-    const bool is_mapped = fstat(fd, &st) == 0 && mapped_open(&image, fd, (size_t)st.st_size);
+    const bool is_mapped = fstat(fd, &st) == 0 && mapped_file_open(&image, fd, (size_t)st.st_size);
     int error = errno;
     close(fd);
     if (!is_mapped || image.n == 0)
@@ -205,12 +205,12 @@ scan_file(struct scan *s, const char *manifest, const char *name)
         return fail_damaged(s, path, why);
     madvise((void *)(uintptr_t)image.bytes, image.n, MADV_SEQUENTIAL);
     bool whole = scan_image(s, path, image.bytes, image.n);
-    if (!mapped_is_whole(&image)) {
-        snprintf(why, sizeof why, MAPPED_ERROR_FORMAT, image.readable);
+    if (!mapped_file_is_whole(&image)) {
+        snprintf(why, sizeof why, MAPPED_FILE_ERROR_FORMAT, image.readable);
         s->t->damage[0] = '\0'; /* the scan may have reported the zeros as damage */
         whole = fail_damaged(s, path, why);
     }
-    mapped_close(&image);
+    mapped_file_close(&image);
     return whole;
 }
 

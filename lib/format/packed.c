@@ -4,7 +4,7 @@
 #include <string.h>
 
 const char *
-packed_how(const char *bytes, size_t n)
+packed_advice(const char *bytes, size_t n)
 {
     static const struct {
         const char *begin, *how;

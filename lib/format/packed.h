@@ -9,6 +9,6 @@
 
 /* Words that follow the file's name: "is compressed by gzip: unpack it with gunzip". NULL: it is
  * not compressed. */
-const char *packed_how(const char *bytes, size_t n);
+const char *packed_advice(const char *bytes, size_t n);
 
 #endif

@@ -108,7 +108,7 @@ decompress_frame(struct unpacker *u, int fd)
 }
 
 static bool
-write_copy(struct unpacker *u, const struct mapped *m, int fd)
+write_copy(struct unpacker *u, const struct mapped_file *m, int fd)
 {
     if (m->bytes[AT_CODEC] == CODEC_ZSTD)
         u->zstd = ZSTD_createDCtx();
@@ -122,13 +122,13 @@ write_copy(struct unpacker *u, const struct mapped *m, int fd)
     free(u->out.dst);
     ZSTD_freeDCtx(u->zstd);
     LZ4F_freeDecompressionContext(u->lz4);
-    if (!mapped_is_whole(m))
-        snprintf(u->why, RDB_ENVELOPE_WHY_MAX, MAPPED_ERROR_FORMAT, m->readable);
-    return ok && mapped_is_whole(m);
+    if (!mapped_file_is_whole(m))
+        snprintf(u->why, RDB_ENVELOPE_WHY_MAX, MAPPED_FILE_ERROR_FORMAT, m->readable);
+    return ok && mapped_file_is_whole(m);
 }
 
 static bool
-is_known_envelope(const struct mapped *m)
+is_known_envelope(const struct mapped_file *m)
 {
     return m->n >= ENVELOPE_BYTES && m->bytes[AT_CODEC + 1] == 0 &&
         m->bytes[AT_KIND] == KIND_SNAPSHOT &&
@@ -137,20 +137,20 @@ is_known_envelope(const struct mapped *m)
 
 /* A start cuts a log's torn tail off by its offset, which would destroy a compressed file. */
 static bool
-is_snapshot_alone(const struct mapped *m)
+is_snapshot_alone(const struct mapped_file *m)
 {
     return rdb_in_is_rdb(m->bytes, m->n) && m->n > TAIL_BYTES &&
         (uint8_t)m->bytes[m->n - TAIL_BYTES] == RDB_OP_EOF;
 }
 
 bool
-rdb_envelope_is(const struct mapped *m)
+rdb_envelope_is(const struct mapped_file *m)
 {
     return m->n >= strlen(MAGIC) && memcmp(m->bytes, MAGIC, strlen(MAGIC)) == 0;
 }
 
 bool
-rdb_envelope_unpack(struct mapped *m, const char *path, char why[RDB_ENVELOPE_WHY_MAX])
+rdb_envelope_unpack(struct mapped_file *m, const char *path, char why[RDB_ENVELOPE_WHY_MAX])
 {
     struct unpacker u = {.why = why};
     int fd = -1;
@@ -158,19 +158,19 @@ rdb_envelope_unpack(struct mapped *m, const char *path, char why[RDB_ENVELOPE_WH
         return true;
     bool ok = (is_known_envelope(m) || fail_format(why, "unknown codec or kind of stream")) &&
         ((fd = open_nameless(path)) >= 0 || fail_system(why)) && write_copy(&u, m, fd);
-    const struct mapped packed = *m;
-    if (!mapped_is_whole(m)) {
-        snprintf(why, RDB_ENVELOPE_WHY_MAX, MAPPED_ERROR_FORMAT, m->readable);
+    const struct mapped_file packed = *m;
+    if (!mapped_file_is_whole(m)) {
+        snprintf(why, RDB_ENVELOPE_WHY_MAX, MAPPED_FILE_ERROR_FORMAT, m->readable);
         ok = false;
     }
-    mapped_close(m);
-    ok = ok && (mapped_open(m, fd, u.written) || fail_system(why));
+    mapped_file_close(m);
+    ok = ok && (mapped_file_open(m, fd, u.written) || fail_system(why));
     m->on_error = packed.on_error;
     m->arg = packed.arg;
     ok = ok &&
         (is_snapshot_alone(m) || fail_format(why, "it contains no RDB file, or not just one"));
     if (!ok)
-        mapped_close(m);
+        mapped_file_close(m);
     if (fd >= 0)
         close(fd);
     return ok;

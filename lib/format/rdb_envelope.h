@@ -11,17 +11,17 @@
 #ifndef KVSTASH_FORMAT_RDB_ENVELOPE_H
 #define KVSTASH_FORMAT_RDB_ENVELOPE_H
 
-#include "lib/base/mapped.h"
+#include "lib/base/mapped_file.h"
 
 #define RDB_ENVELOPE_WHY_MAX 192u
 
 /* Does the file begin with such an envelope? */
-bool rdb_envelope_is(const struct mapped *m);
+bool rdb_envelope_is(const struct mapped_file *m);
 
 /* If *m, the file at `path`, has an envelope, maps the RDB file in its place, with the same
  * on_error. That takes disk space in the file's directory, or else in the current one,
  * or else in /tmp. False: *m is closed, and `why` has a sentence with a remedy. errno is then
  * EBADMSG if the file's content is at fault. */
-bool rdb_envelope_unpack(struct mapped *m, const char *path, char why[RDB_ENVELOPE_WHY_MAX]);
+bool rdb_envelope_unpack(struct mapped_file *m, const char *path, char why[RDB_ENVELOPE_WHY_MAX]);
 
 #endif

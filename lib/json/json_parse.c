@@ -189,7 +189,7 @@ read_string(struct parser *p, const char **bytes, size_t *n)
             from = p->at--;
         }
     }
-    if (all >= 0x80 && text_first_wrong(start, (size_t)(p->at - start)) < (size_t)(p->at - start))
+    if (all >= 0x80 && text_first_invalid(start, (size_t)(p->at - start)) < (size_t)(p->at - start))
         return set_error(p, "invalid unicode code point"); /* json_parse replaces this message */
     *bytes = start;
     *n = (size_t)(p->at - start);
@@ -568,7 +568,7 @@ json_parse(struct buf *tokens, const char *text, size_t n, struct json_parse *e)
         ok = read_value(&p, &whole) && (!whole || read_after_value(&p, &done));
     }
     ok = ok && !buf_failed(tokens);
-    if (!ok && p.wrong && text_first_wrong(text, n) < n)
+    if (!ok && p.wrong && text_first_invalid(text, n) < n)
         p.wrong = "Couldn't parse as UTF-8 string";
     if (!ok)
         locate_error(&p, e);

@@ -645,7 +645,7 @@ read_path(struct reader *r)
         return set_path_error(r, r->text + TEXT_MAX, "a path is limited to 64 MB");
     if (n == 0 || !json_work_add(r->work, n * STEPS_PER_BYTE))
         return false;
-    size_t damaged = text_first_wrong(r->text, n); /* its names may become a document's */
+    size_t damaged = text_first_invalid(r->text, n); /* its names may become a document's */
     if (damaged < n)
         return set_path_error(r, r->text + damaged, "expected UTF-8");
     r->path->old = is_legacy_path(*r);

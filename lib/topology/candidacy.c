@@ -74,11 +74,11 @@ is_settled(struct candidacy *c, const struct candidacy_now *now)
 static bool
 finds_primary(struct candidacy *c, const struct candidacy_now *now)
 {
-    bool known = now->expected || c->leads == now->promised;
-    if (c->leads != c->found)
+    bool known = now->expected || c->primary_token == now->promised;
+    if (c->primary_token != c->found)
         c->found_ms = now->ms;
-    c->found = c->leads;
-    return c->leads != 0 && (known || now->ms - c->found_ms >= FOLLOW_MS) && RULE(FIND);
+    c->found = c->primary_token;
+    return c->primary_token != 0 && (known || now->ms - c->found_ms >= FOLLOW_MS) && RULE(FIND);
 }
 
 /* A replica that is cut off stays a replica, and keeps serving reads. */
@@ -106,7 +106,7 @@ is_needed_as_replica(const struct candidacy *c)
     bool empty = c->election.answer[c->self].memory == ELECTION_EMPTY;
     bool waits = c->result == ELECTION_NEEDS_WHOLE || c->result == ELECTION_NEEDS_ANCESTRY;
     bool lacks = could_win(c) ? lacks_keys(c) : empty || waits;
-    return lacks && c->leads != 0 && c->unserved && RULE(NEEDED);
+    return lacks && c->primary_token != 0 && c->unserved && RULE(NEEDED);
 }
 
 static enum candidacy_act
@@ -127,7 +127,8 @@ evaluate_answers(struct candidacy *c, const struct candidacy_now *now)
     if (c->step == CANDIDACY_ASKS && is_last_resort(c, now))
         return CANDIDACY_LEAVE;
     if (c->step == CANDIDACY_ASKS && now->looks)
-        return candidacy_rest(c, now, c->leads ? CANDIDACY_NO_REASON : CANDIDACY_NO_PRIMARY);
+        return candidacy_rest(
+            c, now, c->primary_token ? CANDIDACY_NO_REASON : CANDIDACY_NO_PRIMARY);
     if (c->self < 0)
         return candidacy_rest(c, now, CANDIDACY_UNKNOWN);
     if (!could_win(c))

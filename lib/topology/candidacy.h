@@ -41,17 +41,17 @@ struct candidacy {
     uint64_t token; /* 0 during the pre-vote */
     /* The caller initializes this with election_by_vote for each round, and adds the answers. */
     struct election election;
-    unsigned open;  /* members whose answer may come yet */
-    unsigned alive; /* other members that are primaries, or have a live primary */
-    bool outdated;  /* the newest list that a voter has is not the one that was asked */
-    int self;       /* this server's index; -1: its own answer has not come */
-    int primary;    /* the other member that is a primary with the highest token */
-    uint64_t leads; /* that token; 0: no member claims to be the primary */
-    bool unserved;  /* that primary has no lease */
+    unsigned open;          /* members whose answer may come yet */
+    unsigned alive;         /* other members that are primaries, or have a live primary */
+    bool outdated;          /* the newest list that a voter has is not the one that was asked */
+    int self;               /* this server's index; -1: its own answer has not come */
+    int primary;            /* the other member that is a primary with the highest token */
+    uint64_t primary_token; /* that token; 0: no member claims to be the primary */
+    bool unserved;          /* that primary has no lease */
     enum election_result result;
     struct elected elected;
     int64_t since_ms, enough_ms, again_ms;
-    uint64_t found; /* `leads` in the last answers, and since when it is the same */
+    uint64_t found; /* `primary_token` in the last answers, and since when it is the same */
     int64_t found_ms;
     uint64_t best;     /* token of the data that won the pre-vote */
     int best_member;   /* it has these data */

@@ -14,7 +14,7 @@ record_token(const struct votes_store *s, uint64_t token, bool own)
     uint64_t ancestry = atomic_load(&s->sh->next_ancestry);
     xassert(ancestry_is_valid(ancestry));
     bool same = s->file->data == token && s->file->ancestry == ancestry;
-    if (!atomic_load(&s->sh->known) || (same && (!own || s->file->led == token)))
+    if (!atomic_load(&s->sh->known) || (same && (!own || s->file->last_primary_token == token)))
         return;
     struct token_file f = *s->file;
     f.data = token;
@@ -23,7 +23,7 @@ record_token(const struct votes_store *s, uint64_t token, bool own)
     f.ancestry = ancestry;
     f.restored = false;
     f.from = s->offset;
-    f.led = own ? token : f.led;
+    f.last_primary_token = own ? token : f.last_primary_token;
     f.end = (struct token_end){0};
     s->write(s->arg, &f);
 }
@@ -133,7 +133,7 @@ data_token_load(struct votes_sh *v, const struct token_file *f,
     atomic_store(&v->data, token);
     /* If this server reported a term with a backup's high token, the others' primary would count as
      * stopped, and might serve at the same time as the next one. */
-    atomic_store(&v->led, f->restored ? 0 : f->led);
+    atomic_store(&v->last_primary_token, f->restored ? 0 : f->last_primary_token);
     if (f->restored)
         atomic_store(&v->complete, 1);
     return token;
@@ -145,7 +145,7 @@ void
 data_token_restore(struct token_file *f, uint64_t now_s)
 {
     f->data = election_forced_token(f->promised, now_s);
-    f->led = f->from = f->ancestry = f->ancestry_since = 0;
+    f->last_primary_token = f->from = f->ancestry = f->ancestry_since = 0;
     f->list = (struct member_list){0}; /* the backup may go to other machines */
     f->restored = true;
     f->copied = false;
@@ -172,7 +172,7 @@ drop_token(const struct votes_store *s)
 {
     struct token_file f = *s->file;
     f.restored = false;
-    f.data = f.from = f.led = 0;
+    f.data = f.from = f.last_primary_token = 0;
     s->write(s->arg, &f);
     publish_token(s->sh, 0, false);
 }
@@ -200,6 +200,6 @@ void
 data_token_drop_outside(const struct votes_store *s)
 {
     xassert(data_token_is_outside(s));
-    atomic_store(&s->sh->led, 0); /* it says nothing about this group's primaries */
+    atomic_store(&s->sh->last_primary_token, 0); /* it says nothing about this group's primaries */
     drop_token(s);
 }

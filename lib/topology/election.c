@@ -55,7 +55,8 @@ election_by_order(struct election *e, unsigned members, unsigned write_quorum)
 static bool
 has_whole_stream(const struct election_answer *a)
 {
-    return a->led != 0 && a->led == a->data && a->memory == ELECTION_WHOLE;
+    return a->last_primary_token != 0 && a->last_primary_token == a->data &&
+        a->memory == ELECTION_WHOLE;
 }
 
 static bool
@@ -69,7 +70,8 @@ is_newer(const struct election_answer *a, const struct election_answer *b)
         return has_whole_stream(a);
     if (a->offset != b->offset)
         return a->offset > b->offset;
-    return a->led > b->led; /* if files state no offset, the last primary's have the most */
+    return a->last_primary_token >
+        b->last_primary_token; /* if files state no offset, the last primary's have the most */
 }
 
 static int
@@ -95,8 +97,8 @@ old_lease_left_ms(const struct election *e, unsigned here)
     uint64_t stopped = 0;
     int64_t left = 0;
     for (unsigned i = 0; here >> i && RULE(STOPPED); i++)
-        if ((here >> i & 1) && e->answer[i].led > stopped)
-            stopped = e->answer[i].led;
+        if ((here >> i & 1) && e->answer[i].last_primary_token > stopped)
+            stopped = e->answer[i].last_primary_token;
     for (unsigned i = 0; here >> i && RULE(SILENCE); i++) {
         const struct election_answer *a = &e->answer[i];
         if ((here >> i & 1) && (a->bound_to > stopped || stopped == 0) &&

@@ -44,9 +44,9 @@ struct election_answer {
     uint64_t origin; /* identifies the history of own keys from before the group; else 0 */
     uint64_t data;   /* token of the primary that wrote its data; 0: none */
     uint64_t offset; /* in that primary's stream; 0: not known */
-    uint64_t led;    /* token of its last term as primary, which has ended */
-    unsigned rank;   /* if two have the same `data`, the lower rank wins */
-    bool new_disk;   /* no primary of this group has admitted its disk, so it may have lost votes */
+    uint64_t last_primary_token; /* token of its last term as primary, which has ended */
+    unsigned rank;               /* if two have the same `data`, the lower rank wins */
+    bool new_disk; /* no primary of this group has admitted its disk, so it may have lost votes */
     uint64_t followed; /* it has acknowledged nothing under a higher token; 0: not known */
     /* It has sent an acknowledgement to the primary with this token, which may therefore serve
      * clients until this time on the caller's clock. */

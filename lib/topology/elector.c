@@ -45,11 +45,11 @@ elector_is_token(uint64_t promised, uint64_t token)
 
 bool
 elector_take_list(
-    struct member_list *sent, uint64_t token, const struct member_list *had, const char *wish)
+    struct member_list *sent, uint64_t token, const struct member_list *had, const char *desired)
 {
     if (sent->version.token == 0) { /* early versions have no list in force */
         *sent = (struct member_list){.version.token = token, .named = true};
-        copy_addresses(sent->text, wish);
+        copy_addresses(sent->text, desired);
     }
     sent->id = had->id ? had->id : sent->id;
     if (!membership_is_newer(sent->version, had->version)) /* it stays a member if it has moved */
@@ -66,22 +66,23 @@ elector_hear(
     xassert(i < e->members && ancestry_is_valid(answer->ancestry));
     struct elector_peer *p = &e->peer[i];
     const struct member_list *list = &answer->list;
-    uint64_t wish = e->wish_sum;
-    const struct group_id stated = {list->id, list->text, answer->wish == wish ? f->wish : ""};
-    p->foreign = !group_id_matches(&(struct group_id){e->id, e->list.text, f->wish}, &stated);
+    uint64_t desired = e->desired_sum;
+    const struct group_id stated = {
+        list->id, list->text, answer->desired == desired ? f->desired : ""};
+    p->foreign = !group_id_matches(&(struct group_id){e->id, e->list.text, f->desired}, &stated);
     p->open = false;
     p->runs = !p->foreign;
     if (p->foreign)
         return;
     bool related = member_list_is_related(list->text, e->list.text) ||
-        member_list_is_related(list->text, f->wish);
+        member_list_is_related(list->text, f->desired);
     p->answer = *answer;
     p->answered_ms = f->now_ms;
     p->vote = membership_vote(&(struct membership_voter){.same_list = answer->group == e->list_sum,
-        .same_wish = answer->group == wish,
+        .same_desired = answer->group == desired,
         .related = related && answer->write_quorum == f->write_quorum,
         .in_force = list->version.token != 0});
-    p->related = related || p->vote != MEMBERSHIP_NO_VOTE || answer->wish == wish;
+    p->related = related || p->vote != MEMBERSHIP_NO_VOTE || answer->desired == desired;
     if (p->vote != MEMBERSHIP_NO_VOTE && e->id == 0)
         e->id = list->id;
 }
@@ -131,7 +132,7 @@ ballot_of(const struct elector *e, const struct elector_facts *f, const struct e
         .origin = reply->origin,
         .data = reply->data,
         .offset = reply->offset,
-        .led = reply->led,
+        .last_primary_token = reply->last_primary_token,
         .new_disk = !is_admitted(p),
         .followed = reply->list.version.token,
         .bound_to = reply->data ? reply->data : UINT64_MAX,
@@ -144,10 +145,12 @@ note_primary(struct elector *e, unsigned i, uint64_t own_token)
 {
     const struct elector_peer *p = &e->peer[i];
     const struct votes_answer *reply = &p->answer;
-    if (p->vote != MEMBERSHIP_NO_VOTE ? reply->alive : reply->leads != 0 && !reply->unserved)
+    if (p->vote != MEMBERSHIP_NO_VOTE ? reply->alive
+                                      : reply->primary_token != 0 && !reply->unserved)
         e->vote.alive |= 1u << i;
-    if (p->related && reply->leads > e->vote.leads && reply->leads > own_token) {
-        e->vote.leads = reply->leads;
+    if (p->related && reply->primary_token > e->vote.primary_token &&
+        reply->primary_token > own_token) {
+        e->vote.primary_token = reply->primary_token;
         e->vote.primary = (int)i;
         e->vote.unserved = reply->unserved;
     }
@@ -191,7 +194,7 @@ ignore_data(struct election_answer *ballot)
 {
     ballot->memory = ELECTION_EMPTY;
     ballot->new_disk = true;
-    ballot->data = ballot->offset = ballot->led = 0;
+    ballot->data = ballot->offset = ballot->last_primary_token = 0;
     ballot->bound_to = UINT64_MAX;
 }
 
@@ -354,11 +357,11 @@ is_list_in_doubt(const struct elector *e, const struct elector_facts *f)
         const struct elector_peer *p = &e->peer[i];
         if (!e->vote.election.answer[i].holds)
             continue;
-        changing |= p->answer.wish != 0 && p->answer.wish != e->list_sum;
+        changing |= p->answer.desired != 0 && p->answer.desired != e->list_sum;
     }
     const struct election_answer newest = newest_ballot(e, ~0u);
     return 2 * admitted <= e->members &&
-        (f->joins || (changing && (!e->wish_answered || has_more(&e->joiner, &newest))));
+        (f->joins || (changing && (!e->desired_answered || has_more(&e->joiner, &newest))));
 }
 
 static void
@@ -370,7 +373,7 @@ count_answers(struct elector *e, const struct elector_facts *f)
         self |= (unsigned)votes_as(&e->peer[i], f->run_id) << i;
     v->open = v->alive = v->election.running = 0;
     v->self = -1;
-    v->leads = 0;
+    v->primary_token = 0;
     for (unsigned i = 0; i < e->members; i++) {
         struct elector_peer *p = &e->peer[i];
         if (p->answered_ms != 0)
@@ -385,7 +388,7 @@ count_answers(struct elector *e, const struct elector_facts *f)
             v->self = (int)i;
             v->election.preferred = 1u << i;
         } else {
-            note_primary(e, i, f->leads);
+            note_primary(e, i, f->primary_token);
         }
         if (p->vote == MEMBERSHIP_NO_VOTE)
             continue;
@@ -395,8 +398,8 @@ count_answers(struct elector *e, const struct elector_facts *f)
             e->newest = p->answer.promised;
         answered++;
     }
-    if (e->by_wish) {
-        e->wish_answered = replied == e->members;
+    if (e->asks_desired) {
+        e->desired_answered = replied == e->members;
         e->joiner = newest_ballot(e, ~member_list_common(e->asked, e->list.text));
     }
     ignore_outside_tokens(e);
@@ -406,11 +409,11 @@ count_answers(struct elector *e, const struct elector_facts *f)
     settle_divergence(e);
     v->election.list_in_doubt = is_list_in_doubt(e, f) && RULE(ONE_GROUP);
     e->seen = e->newest > e->seen ? e->newest : e->seen;
-    bool moved = e->by_wish && members_have_moved(e);
+    bool moved = e->asks_desired && members_have_moved(e);
     v->outdated = strcmp(e->next.text, e->list.text) != 0;
-    v->election.candidates = !e->by_wish || moved ? v->election.members : 0;
-    if (f->leads != 0) /* after a move its list will never have a majority again */
-        e->deposed_by = v->leads == 0 && moved ? f->leads + 1 : v->leads;
+    v->election.candidates = !e->asks_desired || moved ? v->election.members : 0;
+    if (f->primary_token != 0) /* after a move its list will never have a majority again */
+        e->deposed_by = v->primary_token == 0 && moved ? f->primary_token + 1 : v->primary_token;
     e->unlisted = v->self < 0 && answered == e->members;
 }
 
@@ -494,9 +497,9 @@ begin_attempt(struct elector *e, const struct elector_facts *f)
     e->id = f->list->id;
     e->newest = 0;
     e->list_sum = elector_checksum(f->write_quorum, e->list.text);
-    e->wish_sum = elector_checksum(f->write_quorum, f->wish);
-    e->by_wish &= e->list.version.token != 0 && strcmp(e->list.text, f->wish) != 0;
-    copy_addresses(e->asked, e->by_wish ? f->wish : e->list.text);
+    e->desired_sum = elector_checksum(f->write_quorum, f->desired);
+    e->asks_desired &= e->list.version.token != 0 && strcmp(e->list.text, f->desired) != 0;
+    copy_addresses(e->asked, e->asks_desired ? f->desired : e->list.text);
     e->members = member_list_count(e->asked);
     xassert(e->members < ELECTION_MEMBERS);
     begin_round(e, f);
@@ -509,14 +512,14 @@ end_attempt(struct elector *e, const struct elector_facts *f)
     e->reports = e->probed_ms != 0 && strcmp(e->asked, f->list->text) == 0;
     if (e->reports)
         e->place = (unsigned)(e->vote.self + 1);
-    if (e->reports && e->vote.leads == f->promised)
+    if (e->reports && e->vote.primary_token == f->promised)
         e->surveyed = e->newest;
-    e->explains = !e->by_wish && !(f->looks && f->now_ms - e->held_ms < ELECTED_MS);
+    e->explains = !e->asks_desired && !(f->looks && f->now_ms - e->held_ms < ELECTED_MS);
     /* If these addresses have no primary and cannot elect one, the next attempt tries the other
      * list. Against a live primary an order can only be carried out with the list in force. */
-    bool needs_list = e->by_wish && insists(e) && e->vote.self >= 0;
+    bool needs_list = e->asks_desired && insists(e) && e->vote.self >= 0;
     bool failed = e->vote.why != CANDIDACY_NO_REASON && e->vote.why != CANDIDACY_NO_VOTE;
-    e->by_wish ^= failed && (e->vote.leads == 0 || needs_list);
+    e->asks_desired ^= failed && (e->vote.primary_token == 0 || needs_list);
     return ELECTOR_END;
 }
 
@@ -575,7 +578,7 @@ take_order(struct elector *e, uint64_t order)
 static bool
 invitation_is_over(const struct elector *e, const struct elector_facts *f)
 {
-    uint64_t rival = e->newest > e->surveyed ? e->newest : e->vote.leads;
+    uint64_t rival = e->newest > e->surveyed ? e->newest : e->vote.primary_token;
     return (rival > f->promised && rival > f->data) ||
         (e->vote.step == CANDIDACY_RESTS && f->now_ms - e->invited_ms > ELECTED_MS);
 }
@@ -631,7 +634,7 @@ elector_step(struct elector *e, const struct elector_facts *f)
     case CANDIDACY_PROMOTE:
         return win_election(e, f);
     case CANDIDACY_REPLICATE:
-        if (f->leads == 0 && !(f->followed >> e->vote.primary & 1))
+        if (f->primary_token == 0 && !(f->followed >> e->vote.primary & 1))
             return ELECTOR_REPLICATE;
         elector_fail(e, f); /* a new link would not help */
         return end_attempt(e, f);
@@ -689,5 +692,5 @@ elector_reset(struct elector *e)
     e->vote.found = e->order = e->newest = 0;
     e->place = 0;
     e->next.version = (struct membership_version){0};
-    e->by_wish = e->wish_answered = e->deferred = false;
+    e->asks_desired = e->desired_answered = e->deferred = false;
 }

@@ -26,13 +26,13 @@ struct elector_facts {
     uint64_t wall_s, random;
     const char *run_id;
     const struct member_list *list; /* in force; at first quorum-members, with version 0 */
-    const char *wish;               /* quorum-members */
+    const char *desired;            /* quorum-members */
     unsigned write_quorum;          /* the parameter */
     enum elector_role role;
-    uint64_t promised, data, leads; /* tokens, as in struct votes_answer */
-    uint64_t ancestry;              /* of its data (ancestry.h) */
-    uint64_t heard;                 /* the highest token that a replica has stated */
-    uint64_t order;                 /* the number of a pending promotion order; 0: none */
+    uint64_t promised, data, primary_token; /* tokens, as in struct votes_answer */
+    uint64_t ancestry;                      /* of its data (ancestry.h) */
+    uint64_t heard;                         /* the highest token that a replica has stated */
+    uint64_t order;                         /* the number of a pending promotion order; 0: none */
     bool forced;              /* an operator gives up the writes that only absent members have */
     bool joins;               /* quorum-bootstrap is no */
     bool looks;               /* elector_looks returned true, and there is no order */
@@ -74,21 +74,21 @@ struct elector {
     unsigned overruled;     /* ELECTOR_PROMOTE: voters with diverged data */
     bool explains, reports; /* ELECTOR_END: log vote.why; send vote.elected.here to the primary */
     /* ---- private ---- */
-    struct member_list list, next; /* the newest when the attempt began, and since */
-    uint64_t id;                   /* the group's, from this server or a voter; 0: none has one */
-    uint64_t order, seen;          /* seen: the highest token in any answer */
-    uint64_t newest;               /* likewise, in this attempt */
-    uint64_t surveyed;             /* likewise, in its last report to a still active primary */
-    bool forced;                   /* this attempt is a takeover */
-    bool deferred;                 /* it has let a rival go first, and not stood since */
-    uint64_t list_sum, wish_sum;   /* elector_checksum, when the attempt began */
-    bool wish_answered;            /* all of quorum-members did, when it last asked there */
-    struct election_answer joiner; /* then: the newest of those that the list does not have */
-    bool by_wish;                  /* it asks at quorum-members: the members may have moved */
-    bool yielded;                  /* since its order it has voted for another ordered candidate */
-    int64_t held_ms;               /* its last vote for another candidate */
-    int64_t probed_ms, invited_ms; /* the primary's requests in a handover; 0: none */
-    unsigned place;                /* its own, from 1 on, in its last report; 0: unknown */
+    struct member_list list, next;  /* the newest when the attempt began, and since */
+    uint64_t id;                    /* the group's, from this server or a voter; 0: none has one */
+    uint64_t order, seen;           /* seen: the highest token in any answer */
+    uint64_t newest;                /* likewise, in this attempt */
+    uint64_t surveyed;              /* likewise, in its last report to a still active primary */
+    bool forced;                    /* this attempt is a takeover */
+    bool deferred;                  /* it has let a rival go first, and not stood since */
+    uint64_t list_sum, desired_sum; /* elector_checksum, when the attempt began */
+    bool desired_answered;          /* all of quorum-members did, when it last asked there */
+    struct election_answer joiner;  /* then: the newest of those that the list does not have */
+    bool asks_desired;              /* it asks at quorum-members: the members may have moved */
+    bool yielded;                   /* since its order it has voted for another ordered candidate */
+    int64_t held_ms;                /* its last vote for another candidate */
+    int64_t probed_ms, invited_ms;  /* the primary's requests in a handover; 0: none */
+    unsigned place;                 /* its own, from 1 on, in its last report; 0: unknown */
 };
 
 enum elector_action {
@@ -133,7 +133,7 @@ bool elector_is_twice(const struct elector *e, unsigned i);
 /* Turns the list that a primary with this token has sent into the one that its replica stores.
  * False: the replica keeps `had`, which is newer. */
 bool elector_take_list(
-    struct member_list *sent, uint64_t token, const struct member_list *had, const char *wish);
+    struct member_list *sent, uint64_t token, const struct member_list *had, const char *desired);
 /* The number of servers that must have a write, including the primary. */
 unsigned elector_quorum(unsigned write_quorum, unsigned members);
 /* The checksum of a list and its quorum; 1 for an empty list. */

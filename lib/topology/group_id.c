@@ -13,13 +13,13 @@
 static bool
 names_nobody(const struct group_id *g)
 {
-    return !g->list[0] && !g->wish[0];
+    return !g->list[0] && !g->desired[0];
 }
 
 static bool
 shares_members(const struct group_id *g, const char *text)
 {
-    return member_list_is_related(g->list, text) || member_list_is_related(g->wish, text);
+    return member_list_is_related(g->list, text) || member_list_is_related(g->desired, text);
 }
 
 bool
@@ -30,7 +30,7 @@ group_id_matches(const struct group_id *own, const struct group_id *peer)
     if (own->id != 0 && peer->id != 0)
         return own->id == peer->id;
     return names_nobody(own) || names_nobody(peer) || shares_members(own, peer->list) ||
-        shares_members(own, peer->wish);
+        shares_members(own, peer->desired);
 }
 
 uint64_t
@@ -42,7 +42,7 @@ group_id_choose(uint64_t known, bool all_reported, uint64_t random)
 const char *
 group_id_write(const struct group_id *g, char text[GROUP_ID_TEXT])
 {
-    snprintf(text, GROUP_ID_TEXT, "%016" PRIx64 "|%s|%s", g->id, g->list, g->wish);
+    snprintf(text, GROUP_ID_TEXT, "%016" PRIx64 "|%s|%s", g->id, g->list, g->desired);
     return text;
 }
 

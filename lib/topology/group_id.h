@@ -19,9 +19,9 @@
 
 /* A server's statement about its group. The texts are borrowed; "": not known. */
 struct group_id {
-    uint64_t id;      /* 0: none */
-    const char *list; /* the members in force */
-    const char *wish; /* its quorum-members */
+    uint64_t id;         /* 0: none */
+    const char *list;    /* the members in force */
+    const char *desired; /* its quorum-members */
 };
 
 /* The one check for all messages. A peer that fails it counts as unreachable. It passes if one side
@@ -32,7 +32,7 @@ bool group_id_matches(const struct group_id *own, const struct group_id *peer);
  * all_reported: every member has stated its ID to this primary. */
 uint64_t group_id_choose(uint64_t known, bool all_reported, uint64_t random);
 
-/* "ID|LIST|WISH", with the ID in hexadecimal. Returns text. */
+/* "ID|LIST|DESIRED", with the ID in hexadecimal. Returns text. */
 #define GROUP_ID_TEXT (2 * MEMBER_LIST_TEXT + 20)
 const char *group_id_write(const struct group_id *g, char text[GROUP_ID_TEXT]);
 /* Parses len bytes; *g then points into `room`. False: they are malformed. */

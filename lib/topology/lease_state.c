@@ -19,9 +19,9 @@ begin_term(const struct votes_store *s, bool owns_data)
     atomic_store(&v->forced_ns, 0);
     atomic_store(&v->from_files, 0);
     atomic_store(&v->restarted, 0);
-    atomic_store(&v->led, token);
+    atomic_store(&v->last_primary_token, token);
     atomic_store(&v->lease_ns, -(int64_t)token);
-    atomic_store(&v->leads, token);
+    atomic_store(&v->primary_token, token);
 }
 
 void
@@ -58,21 +58,21 @@ lease_state_renew(const struct lease_state *l, const struct votes_store *s, int6
     uint64_t confirmed, bool managed, int64_t now_ns)
 {
     struct votes_sh *v = s->sh;
-    uint64_t leads = atomic_load(&v->leads);
-    xassert(leads != 0);
+    uint64_t primary_token = atomic_load(&v->primary_token);
+    xassert(primary_token != 0);
     int64_t since_ns = last_shorter(l, confirmed);
     int64_t until_ns = lease_rules_end(had_ns, since_ns, VOTES_LEASE_NS, now_ns, managed);
     if (until_ns == had_ns)
         return false;
-    if (!managed && atomic_load(&v->data) != leads) /* a majority has them now */
-        data_token_own(s, leads);
+    if (!managed && atomic_load(&v->data) != primary_token) /* a majority has them now */
+        data_token_own(s, primary_token);
     return atomic_compare_exchange_strong(&v->lease_ns, &had_ns, until_ns);
 }
 
 bool
 lease_state_lacks_majority(struct lease_state *l, const struct votes_sh *v, int64_t now_ns)
 {
-    if (atomic_load(&v->leads) == 0 || lease_state_lasts(v, now_ns))
+    if (atomic_load(&v->primary_token) == 0 || lease_state_lasts(v, now_ns))
         l->served_ns = now_ns;
     return now_ns - l->served_ns >= LACKS_NS;
 }
@@ -88,10 +88,11 @@ lease_state_begin_unrecorded(const struct votes_store *s)
 bool
 lease_state_own_data(const struct votes_store *s)
 {
-    const uint64_t leads = atomic_load(&s->sh->leads);
-    if (leads == 0 || atomic_load(&s->sh->lease_ns) <= 0 || atomic_load(&s->sh->data) == leads)
+    const uint64_t primary_token = atomic_load(&s->sh->primary_token);
+    if (primary_token == 0 || atomic_load(&s->sh->lease_ns) <= 0 ||
+        atomic_load(&s->sh->data) == primary_token)
         return false;
-    data_token_own(s, leads);
+    data_token_own(s, primary_token);
     return true;
 }
 
@@ -99,7 +100,7 @@ enum lease_grant
 lease_state_check(const struct votes_sh *v, uint64_t token, int64_t until_ns, int64_t now_ns)
 {
     int64_t had_ns = atomic_load(&v->lease_ns);
-    if (atomic_load(&v->leads) != token)
+    if (atomic_load(&v->primary_token) != token)
         return LEASE_NOT_PRIMARY;
     return (had_ns >= 0 && now_ns >= had_ns) || now_ns >= until_ns ? LEASE_LATE : LEASE_GRANTED;
 }
@@ -125,7 +126,7 @@ bool
 lease_state_expire(struct votes_sh *v, int64_t now_ns)
 {
     int64_t had_ns = atomic_load(&v->lease_ns);
-    if (atomic_load(&v->leads) == 0 || had_ns < 0)
+    if (atomic_load(&v->primary_token) == 0 || had_ns < 0)
         return false;
     return had_ns == 0 ||
         (now_ns >= had_ns && atomic_compare_exchange_strong(&v->lease_ns, &had_ns, 0));

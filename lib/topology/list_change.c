@@ -16,7 +16,7 @@ list_change_find_self(struct votes_sh *v, const struct member_list *list)
 {
     struct replica_role member[MEMBER_LIST_MOST];
     unsigned n = votes_split(list->text, member), place = votes_find(NULL, member, n, &v->own);
-    if (list->named && place == 0 && atomic_load(&v->leads) == 0)
+    if (list->named && place == 0 && atomic_load(&v->primary_token) == 0)
         v->own = (struct replica_role){0}; /* the list has another name for this replica now */
     atomic_store(&v->unlisted, v->own.host[0] && place == 0 && n != 0);
     if (v->own.host[0])
@@ -42,15 +42,15 @@ list_change_note_self(struct votes_sh *v, const struct member_list *list, const 
 
 /* A first start is no change: a server with a new disk and an old file must not undo one. */
 int64_t
-list_change_note_wish(const struct votes_store *s, const char *text, int64_t wall_ms)
+list_change_note_desired(const struct votes_store *s, const char *text, int64_t wall_ms)
 {
     uint64_t checksum = crc64(1, text, strlen(text));
-    if (s->file->wish.checksum == checksum)
-        return s->file->wish.since_ms;
+    if (s->file->desired.checksum == checksum)
+        return s->file->desired.since_ms;
     struct token_file f = *s->file;
-    f.wish = (struct token_wish){checksum, f.wish.checksum ? wall_ms : 0};
+    f.desired = (struct desired_members_stamp){checksum, f.desired.checksum ? wall_ms : 0};
     s->write(s->arg, &f);
-    return f.wish.since_ms;
+    return f.desired.since_ms;
 }
 
 /* ---- the primary ----------------------------------------------------------------------------- */
@@ -59,8 +59,8 @@ list_change_note_wish(const struct votes_store *s, const char *text, int64_t wal
 struct servers {
     unsigned n;
     struct replica_role at[2 * MEMBER_LIST_MOST];
-    unsigned in_force, wish, caught_up; /* bits */
-    struct replica_role own;            /* the primary, by its name in quorum-members, if any */
+    unsigned in_force, desired, caught_up; /* bits */
+    struct replica_role own;               /* the primary, by its name in quorum-members, if any */
 };
 
 static unsigned
@@ -85,22 +85,23 @@ caught_up_replicas(const struct list_change_facts *f, const struct servers *all)
 static void
 collect_servers(const struct list_change_facts *f, const struct list_change *c, struct servers *all)
 {
-    struct replica_role wished[MEMBER_LIST_MOST];
-    unsigned listed = votes_split(f->list->text, all->at), n = votes_split(c->wish, wished);
+    struct replica_role desired_servers[MEMBER_LIST_MOST];
+    unsigned listed = votes_split(f->list->text, all->at),
+             n = votes_split(c->desired, desired_servers);
     all->n = listed;
     all->in_force = (1u << listed) - 1;
-    all->wish = 0;
+    all->desired = 0;
     for (unsigned i = 0; i < n; i++) {
-        unsigned place = votes_find(f->resolver, all->at, listed, &wished[i]);
-        if (place == 0 || (all->wish & bit_of(place))) {
-            all->at[all->n] = wished[i];
+        unsigned place = votes_find(f->resolver, all->at, listed, &desired_servers[i]);
+        if (place == 0 || (all->desired & bit_of(place))) {
+            all->at[all->n] = desired_servers[i];
             place = ++all->n;
         }
-        all->wish |= bit_of(place);
+        all->desired |= bit_of(place);
     }
     unsigned self = votes_find(f->resolver, all->at, all->n, &c->own);
-    unsigned named = votes_find(f->resolver, wished, n, &c->own);
-    all->own = named ? wished[named - 1] : c->own;
+    unsigned named = votes_find(f->resolver, desired_servers, n, &c->own);
+    all->own = named ? desired_servers[named - 1] : c->own;
     all->caught_up = caught_up_replicas(f, all) | bit_of(self);
 }
 
@@ -132,21 +133,21 @@ announce_growth(struct member_list *list, bool grows)
 }
 
 static enum list_change_action
-step_towards_wish(const struct list_change_facts *f, struct list_change *c)
+step_towards_desired(const struct list_change_facts *f, struct list_change *c)
 {
     struct servers all;
     collect_servers(f, c, &all);
-    unsigned next = membership_next(all.in_force, all.wish, all.caught_up, MEMBER_LIST_MOST);
+    unsigned next = membership_next(all.in_force, all.desired, all.caught_up, MEMBER_LIST_MOST);
     if ((next & ~all.in_force) && !announces_growth(f->list) && RULE(ONE_GROUP)) {
         announce_growth(&c->list, true);
         return LIST_CHANGE_ADOPT;
     }
-    announce_growth(&c->list, all.wish & ~next);
-    if (next == all.wish && (next & ~all.caught_up) == 0) { /* perhaps it only has other names */
-        snprintf(c->list.text, sizeof c->list.text, "%s", c->wish);
+    announce_growth(&c->list, all.desired & ~next);
+    if (next == all.desired && (next & ~all.caught_up) == 0) { /* perhaps it only has other names */
+        snprintf(c->list.text, sizeof c->list.text, "%s", c->desired);
         c->own = all.own;
     } else if (next == all.in_force || !write_servers(&all, next, c->list.text)) {
-        write_servers(&all, all.wish & ~all.caught_up, c->missing);
+        write_servers(&all, all.desired & ~all.caught_up, c->missing);
         return LIST_CHANGE_WAIT;
     }
     c->list.named = votes_names(c->list.text, &c->own);
@@ -170,19 +171,19 @@ first_id(const struct votes_sh *v, const struct list_change_facts *f)
 }
 
 static const char *
-newest_wish(struct votes_sh *v, const struct list_change_facts *f)
+newest_desired(struct votes_sh *v, const struct list_change_facts *f)
 {
-    const struct members_wish *newest = f->wish;
+    const struct desired_members *newest = f->desired;
     for (const struct replica_link *l = f->links->link; l < f->links->link + f->links->n; l++)
-        if (replica_links_is_active(l, f->now_ms) && l->wish->text[0] &&
-            membership_wish_wins(l->member != 0, l->wish->since_ms, newest->since_ms))
-            newest = l->wish;
+        if (replica_links_is_active(l, f->now_ms) && l->desired->text[0] &&
+            membership_desired_wins(l->member != 0, l->desired->since_ms, newest->since_ms))
+            newest = l->desired;
     /* A primary that was removed keeps its old quorum-members. That must not add it again when the
      * members with the new setting are absent, or have lost its timestamp with their disks. */
-    if (newest == f->wish && atomic_load(&v->unlisted) && newest->since_ms < v->wish_ms &&
+    if (newest == f->desired && atomic_load(&v->unlisted) && newest->since_ms < v->desired_ms &&
         votes_names(newest->text, &v->own))
         return f->list->text;
-    v->wish_ms = newest->since_ms;
+    v->desired_ms = newest->since_ms;
     return newest->text;
 }
 
@@ -197,11 +198,12 @@ draft_next(const struct votes_sh *v, const struct list_change_facts *f, struct l
 enum list_change_action
 list_change_step(struct votes_sh *v, const struct list_change_facts *f, struct list_change *c)
 {
-    uint64_t leads = atomic_load(&v->leads);
-    xassert(leads != 0);
-    if (f->list->version.token != leads) { /* it was upgraded in place, or had left the group */
+    uint64_t primary_token = atomic_load(&v->primary_token);
+    xassert(primary_token != 0);
+    if (f->list->version.token !=
+        primary_token) { /* it was upgraded in place, or had left the group */
         draft_next(v, f, c);
-        c->list.version = (struct membership_version){.token = leads, .step = 1};
+        c->list.version = (struct membership_version){.token = primary_token, .step = 1};
         c->list.named = !atomic_load(&v->unlisted);
         return LIST_CHANGE_ADOPT;
     }
@@ -211,13 +213,13 @@ list_change_step(struct votes_sh *v, const struct list_change_facts *f, struct l
         c->list.id = id;
         return LIST_CHANGE_ADOPT;
     }
-    c->wish = newest_wish(v, f);
+    c->desired = newest_desired(v, f);
     /* Clearing MEMBERSHIP_GROWS is a step like any other, and waits for all members: each new list
      * closes their links, which hides their quorum-members. */
-    if (strcmp(c->wish, f->list->text) == 0 && !announces_growth(f->list))
+    if (strcmp(c->desired, f->list->text) == 0 && !announces_growth(f->list))
         return LIST_CHANGE_DONE;
     if (!f->has_lease)
         return LIST_CHANGE_REST;
     draft_next(v, f, c);
-    return step_towards_wish(f, c);
+    return step_towards_desired(f, c);
 }

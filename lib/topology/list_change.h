@@ -21,7 +21,7 @@ struct list_change_facts {
     uint64_t random; /* used only while the list has no ID */
     const struct member_list *list;
     uint64_t since; /* the stream ended here when that list came into force */
-    const struct members_wish *wish;
+    const struct desired_members *desired;
     const struct replica_links *links;
     const struct votes_resolver *resolver; /* may be NULL */
 };
@@ -35,7 +35,7 @@ enum list_change_action {
 struct list_change {
     struct member_list list;
     struct replica_role own;        /* the primary's address in it */
-    const char *wish;               /* WAIT: the newest quorum-members; borrowed */
+    const char *desired;            /* WAIT: the newest quorum-members; borrowed */
     char missing[MEMBER_LIST_TEXT]; /* WAIT: have not caught up; "": the list would be too long */
 };
 enum list_change_action list_change_step(
@@ -48,6 +48,6 @@ void list_change_find_self(struct votes_sh *v, const struct member_list *list);
 void list_change_note_self(struct votes_sh *v, const struct member_list *list,
     const struct elector *e, const struct replica_role *at);
 /* quorum-members is this text, which is not empty. Stores and returns when it last changed. */
-int64_t list_change_note_wish(const struct votes_store *s, const char *text, int64_t wall_ms);
+int64_t list_change_note_desired(const struct votes_store *s, const char *text, int64_t wall_ms);
 
 #endif

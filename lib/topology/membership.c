@@ -36,34 +36,34 @@ membership_is_related(unsigned size_a, unsigned size_b, unsigned common)
 }
 
 bool
-membership_wish_wins(bool is_member, int64_t since_ms, int64_t newest_ms)
+membership_desired_wins(bool is_member, int64_t since_ms, int64_t newest_ms)
 {
-    return is_member && since_ms > newest_ms && RULE(NEWEST_WISH);
+    return is_member && since_ms > newest_ms && RULE(NEWEST_DESIRED);
 }
 
 /* The list grows before it shrinks, and loses absent members first, so it keeps its majority. */
 static unsigned
-next_change(unsigned in_force, unsigned wish, unsigned caught_up, unsigned most)
+next_change(unsigned in_force, unsigned desired, unsigned caught_up, unsigned most)
 {
-    unsigned missing = wish & ~in_force, surplus = in_force & ~wish;
+    unsigned missing = desired & ~in_force, surplus = in_force & ~desired;
     if (missing && size_of(in_force) < most)
         return first_of(missing);
     return first_of(surplus & ~caught_up ? surplus & ~caught_up : surplus);
 }
 
 unsigned
-membership_next(unsigned in_force, unsigned wish, unsigned caught_up, unsigned most)
+membership_next(unsigned in_force, unsigned desired, unsigned caught_up, unsigned most)
 {
-    xassert(in_force != 0 && wish != 0 && size_of(wish) <= most);
+    xassert(in_force != 0 && desired != 0 && size_of(desired) <= most);
     if (!RULE(ONE_BY_ONE))
-        return wish;
+        return desired;
     if (!RULE(CAUGHT_UP))
-        caught_up = in_force | wish;
-    if ((wish & ~caught_up) || !has_majority(caught_up, in_force))
+        caught_up = in_force | desired;
+    if ((desired & ~caught_up) || !has_majority(caught_up, in_force))
         return in_force;
-    unsigned next = in_force ^ next_change(in_force, wish, caught_up, most);
+    unsigned next = in_force ^ next_change(in_force, desired, caught_up, most);
     xassert(size_of(next ^ in_force) <= 1 && size_of(next) <= most);
-    xassert(((next ^ in_force) & ~(wish ^ in_force)) == 0); /* it is a step towards `wish` */
+    xassert(((next ^ in_force) & ~(desired ^ in_force)) == 0); /* it is a step towards `desired` */
     xassert(has_majority(caught_up, next));
     return next;
 }
@@ -87,7 +87,7 @@ membership_vote(const struct membership_voter *v)
 {
     if (v->same_list || (v->related && v->in_force))
         return MEMBERSHIP_VOTE;
-    return v->same_wish || v->related ? MEMBERSHIP_VOTE_IF_ALL : MEMBERSHIP_NO_VOTE;
+    return v->same_desired || v->related ? MEMBERSHIP_VOTE_IF_ALL : MEMBERSHIP_NO_VOTE;
 }
 
 bool

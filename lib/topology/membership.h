@@ -1,6 +1,6 @@
 /* membership.h - the rules for which servers of a group vote, and for changing that list.
  *
- * A server's quorum-members (`wish`) is only the desired list. The primary sets the list in force,
+ * A server's quorum-members is only the `desired` list. The primary sets the list in force,
  * and each replica stores it before it acknowledges anything. The primary adds or removes one
  * member at a time until the list equals the newest quorum-members, so the majorities of two
  * consecutive lists always share a member. A candidate uses the newest list that a voter has, and
@@ -34,12 +34,12 @@ bool membership_is_related(unsigned size_a, unsigned size_b, unsigned common);
 /* Does a replica's quorum-members replace the newest one so far? Each has the time of its last
  * change, or 0 if it never changed. is_member: the replica is in the list in force; a server that
  * was removed, and still has its old file, must not add itself again. */
-bool membership_wish_wins(bool is_member, int64_t since_ms, int64_t newest_ms);
+bool membership_desired_wins(bool is_member, int64_t since_ms, int64_t newest_ms);
 
 /* The next list, or `in_force` if the primary has to wait. caught_up: the primary, and the replicas
  * that have stored `in_force` and have acknowledged all that was written before it. most: the
  * maximum size of a list. */
-unsigned membership_next(unsigned in_force, unsigned wish, unsigned caught_up, unsigned most);
+unsigned membership_next(unsigned in_force, unsigned desired, unsigned caught_up, unsigned most);
 
 /* A primary that hands over repeats a request in its stream. This one asks each replica which
  * members it reaches. MEMBERSHIP_PROBE + n also orders member n, counted from 1, to take over. */
@@ -52,10 +52,10 @@ unsigned membership_successors(unsigned staying, const unsigned reaches[], unsig
 
 /* How the list of a server that has answered compares with the candidate's. */
 struct membership_voter {
-    bool same_list; /* it is the one with which the candidate stands */
-    bool same_wish; /* it is the candidate's quorum-members */
-    bool related;   /* membership_is_related, and write-quorum is the same */
-    bool in_force;  /* a primary sent it; else the server is new or empty */
+    bool same_list;    /* it is the one with which the candidate stands */
+    bool same_desired; /* it is the candidate's quorum-members */
+    bool related;      /* membership_is_related, and write-quorum is the same */
+    bool in_force;     /* a primary sent it; else the server is new or empty */
 };
 
 enum membership_vote {

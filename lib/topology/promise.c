@@ -85,16 +85,16 @@ void
 promise_describe(const struct votes_sh *v, const struct promise_facts *f, struct votes_answer *a)
 {
     a->granted = false;
-    a->leads = atomic_load(&v->leads);
+    a->primary_token = atomic_load(&v->primary_token);
     a->promised = atomic_load(&v->promised);
-    a->led = a->leads ? 0 : atomic_load(&v->led);
+    a->last_primary_token = a->primary_token ? 0 : atomic_load(&v->last_primary_token);
     a->data = f->has_data ? atomic_load(&v->data) : 0;
-    a->offset = a->leads || f->has_data ? f->offset : 0;
+    a->offset = a->primary_token || f->has_data ? f->offset : 0;
     a->complete = f->has_data && atomic_load(&v->complete);
     a->memory = f->has_data ? data_token_memory(v) : ELECTION_EMPTY;
     a->lasts_ms = bound_ms(v, f->now_ns);
-    a->alive = a->leads != 0 || hears_primary(f);
-    a->unserved = a->leads == 0 || !lease_state_lasts(v, f->now_ns);
+    a->alive = a->primary_token != 0 || hears_primary(f);
+    a->unserved = a->primary_token == 0 || !lease_state_lasts(v, f->now_ns);
     a->outside = a->list.version.token == 0 && a->data != 0;
     bool admitted = a->list.version.token != 0;
     a->ancestry = admitted ? atomic_load(&v->ancestry) : 0;
@@ -129,29 +129,29 @@ promise_hear(struct votes_sh *v, uint64_t token)
 void
 promise_hear_replica(struct votes_sh *v, uint64_t token, bool listed, int64_t now_ns)
 {
-    uint64_t leads = atomic_load(&v->leads);
+    uint64_t primary_token = atomic_load(&v->primary_token);
     bool counts = lease_rules_counts(token == 0, lease_state_lasts(v, now_ns));
-    promise_hear(v, leads != 0 && listed && !counts ? leads + 1 : token);
+    promise_hear(v, primary_token != 0 && listed && !counts ? primary_token + 1 : token);
 }
 
 bool
 promise_is_deposed(const struct votes_sh *v)
 {
-    uint64_t leads = atomic_load(&v->leads);
-    return leads != 0 && !lease_rules_may_replicate(atomic_load(&v->heard), leads);
+    uint64_t primary_token = atomic_load(&v->primary_token);
+    return primary_token != 0 && !lease_rules_may_replicate(atomic_load(&v->heard), primary_token);
 }
 
 uint64_t
 promise_token(const struct votes_sh *v)
 {
-    uint64_t leads = atomic_load(&v->leads);
-    return leads ? leads : atomic_load(&v->data);
+    uint64_t primary_token = atomic_load(&v->primary_token);
+    return primary_token ? primary_token : atomic_load(&v->data);
 }
 
 uint64_t
 promise_ancestry(const struct votes_sh *v)
 {
-    return atomic_load(atomic_load(&v->leads) ? &v->next_ancestry : &v->ancestry);
+    return atomic_load(atomic_load(&v->primary_token) ? &v->next_ancestry : &v->ancestry);
 }
 
 /* ---- a replica ------------------------------------------------------------------------------- */
@@ -171,7 +171,7 @@ promise_judge(const struct votes_sh *v, const struct promise_offer *o)
     xassert(ancestry_is_valid(ancestry) && ancestry_is_valid(o->ancestry));
     /* Two members that replicated each other would never notice that there is no primary. Other
      * servers may replicate a replica, but the token of one without a list is not the group's. */
-    if (!o->leads && o->votes && !(atomic_load(&v->unlisted) && o->has_list))
+    if (!o->is_primary && o->votes && !(atomic_load(&v->unlisted) && o->has_list))
         return PROMISE_NO_PRIMARY;
     if (v->list.named && !o->named && !o->same_list && ancestry_misses(ancestry, o->ancestry))
         return PROMISE_SPLIT_OFF;
@@ -186,7 +186,7 @@ promise_judge(const struct votes_sh *v, const struct promise_offer *o)
         return PROMISE_DEPOSE;
     /* A takeover may have chosen the very token of the data that it gave up. */
     if (ancestry_misses(ancestry, o->ancestry) &&
-        (atomic_load(&v->data) == o->token || atomic_load(&v->led) == o->token))
+        (atomic_load(&v->data) == o->token || atomic_load(&v->last_primary_token) == o->token))
         return PROMISE_DEPOSE;
     /* Only a lease, or this member's own vote, shows that a primary with diverged data is the later
      * one. Its ancestry has no room for the tags of all voters. */

@@ -36,7 +36,7 @@ struct promise_facts {
     bool outside_keys;   /* it has keys that no primary of a group is known to have written, */
     uint64_t origin;     /* and this identifies their history */
 };
-/* Fills in an answer. The caller has set list, group, wish, write_quorum and server. */
+/* Fills in an answer. The caller has set list, group, desired, write_quorum and server. */
 void promise_describe(
     const struct votes_sh *v, const struct promise_facts *f, struct votes_answer *a);
 /* Completes it for a candidate. stored: the token that was promised to this one; 0: none. */
@@ -60,11 +60,11 @@ uint64_t promise_ancestry(const struct votes_sh *v);
 /* The other server's first reply on a link, and this server's circumstances. */
 struct promise_offer {
     uint64_t token, ancestry;
-    bool leads, serves; /* it is a primary, or is being asked to become one; it has a lease */
-    bool named;         /* its list names this server */
-    bool has_list;      /* it has a list in force */
-    bool same_list;     /* its list has the same text as this server's */
-    bool votes;         /* this server has quorum-members */
+    bool is_primary, serves; /* it is a primary, or is being asked to become one; it has a lease */
+    bool named;              /* its list names this server */
+    bool has_list;           /* it has a list in force */
+    bool same_list;          /* its list has the same text as this server's */
+    bool votes;              /* this server has quorum-members */
 };
 enum promise_verdict {
     PROMISE_REPLICATE,  /* store its token and list before any acknowledgement */

@@ -10,7 +10,7 @@
 #define REPLICA_LINKS_MOST 64u
 
 /* A server's quorum-members. */
-struct members_wish {
+struct desired_members {
     int64_t since_ms; /* when they last changed, by its wall clock; 0: never */
     char text[MEMBER_LIST_TEXT];
 };
@@ -19,15 +19,15 @@ struct members_wish {
 struct replica_link {
     const char *host; /* as announced */
     uint32_t port;
-    unsigned member;                 /* its place in the list in force, from 1 on; 0: none */
-    uint64_t acked;                  /* offset; 0: none yet */
-    int64_t heard_ms;                /* when it last sent something */
-    const struct members_wish *wish; /* with the text "" until it has sent one */
-    uint64_t group_id;               /* as it has stated; 0: none */
-    unsigned reaches;                /* members, as reported for a handover: bits */
-    int64_t reported_ms;             /* when that report came; 0: never */
-    bool votes;                      /* it knows tokens */
-    bool declines;                   /* its priority is 0 */
+    unsigned member;                       /* its place in the list in force, from 1 on; 0: none */
+    uint64_t acked;                        /* offset; 0: none yet */
+    int64_t heard_ms;                      /* when it last sent something */
+    const struct desired_members *desired; /* with the text "" until it has sent one */
+    uint64_t group_id;                     /* as it has stated; 0: none */
+    unsigned reaches;                      /* members, as reported for a handover: bits */
+    int64_t reported_ms;                   /* when that report came; 0: never */
+    bool votes;                            /* it knows tokens */
+    bool declines;                         /* its priority is 0 */
 };
 
 struct replica_links {

@@ -52,12 +52,12 @@ enum resignation_action
 resignation_step(struct resignation *r, const struct resignation_facts *f)
 {
     if (r->began_ms == 0)
-        r->began_ms = r->led_ms = f->now_ms;
+        r->began_ms = r->last_primary_ms = f->now_ms;
     if (f->awaits_primary)
-        return f->now_ms - r->led_ms < ELECTION_MS ? RESIGNATION_WAIT : RESIGNATION_DONE;
-    if (!f->leads)
+        return f->now_ms - r->last_primary_ms < ELECTION_MS ? RESIGNATION_WAIT : RESIGNATION_DONE;
+    if (!f->is_primary)
         return RESIGNATION_DONE;
-    r->led_ms = f->now_ms;
+    r->last_primary_ms = f->now_ms;
     if (f->paused) /* a client's FAILOVER may never end */
         return r->tried != 0 ? RESIGNATION_WAIT : RESIGNATION_DONE;
     return choose_successor(r, f);

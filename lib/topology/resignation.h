@@ -13,15 +13,15 @@
 #define RESIGNATION_TRY_MS 3000 /* writers wait this long for one successor */
 
 struct resignation {
-    unsigned tried, chosen;   /* chosen: an index of `links`, with RESIGNATION_TRY */
-    int64_t began_ms, led_ms; /* the first step; the last one as a primary */
+    unsigned tried, chosen;            /* chosen: an index of `links`, with RESIGNATION_TRY */
+    int64_t began_ms, last_primary_ms; /* the first step; the last one as a primary */
 };
 
 struct resignation_facts {
     int64_t now_ms;
-    bool leads, paused;  /* paused: writes wait for a successor */
-    bool awaits_primary; /* it has stepped down, and has not found the next primary yet */
-    unsigned quorum;     /* servers that must have a write */
+    bool is_primary, paused; /* paused: writes wait for a successor */
+    bool awaits_primary;     /* it has stepped down, and has not found the next primary yet */
+    unsigned quorum;         /* servers that must have a write */
     const struct replica_links *links;
 };
 

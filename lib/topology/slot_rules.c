@@ -17,9 +17,9 @@ slot_must_drain(int64_t keys)
 }
 
 bool
-slot_must_fence(bool leads, bool led)
+slot_must_fence(bool is_primary, bool was_primary)
 {
-    return leads && !led && RULE(NEW_MASTER);
+    return is_primary && !was_primary && RULE(NEW_MASTER);
 }
 
 bool

@@ -32,9 +32,9 @@ bool slot_consent_counts(const struct slot_consent *c);
 
 /* The owner must release a slot, and still has this many of its keys. Must they move first? */
 bool slot_must_drain(int64_t keys);
-/* Must a node raise the fencing counter before its server gets the next map? leads: it is its
- * shard's primary. led: it was when its server got the last map. */
-bool slot_must_fence(bool leads, bool led);
+/* Must a node raise the fencing counter before its server gets the next map? is_primary: it is its
+ * shard's primary. was_primary: it was when its server got the last map. */
+bool slot_must_fence(bool is_primary, bool was_primary);
 /* May a server use the map that its agent sends? began: the token of the server's promotion. known:
  * the last token that the agent knew. If that is older, the agent may have hung while another
  * primary released slots. */

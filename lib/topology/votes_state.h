@@ -27,7 +27,7 @@
 #define TOKEN_FILE_TEXT 641u     /* of ten addresses */
 #define TOKEN_FILE_RECEIPTS 171u /* of ten checksums */
 
-struct token_wish {
+struct desired_members_stamp {
     uint64_t checksum; /* 0: the server has had no quorum-members */
     int64_t since_ms;  /* wall clock */
 };
@@ -57,9 +57,9 @@ struct token_position {
 struct token_file {
     uint64_t promised;
     bool managed;
-    char group[TOKEN_FILE_GROUP]; /* "": it has no name */
-    uint64_t data, from, led;     /* 0: not known; it was never a primary */
-    uint64_t ancestry;            /* of the data (ancestry.h) */
+    char group[TOKEN_FILE_GROUP];            /* "": it has no name */
+    uint64_t data, from, last_primary_token; /* 0: not known; it was never a primary */
+    uint64_t ancestry;                       /* of the data (ancestry.h) */
     /* The token under which the data got this ancestry. After a power cut the files may have a
      * lower one. 0 if the election chose between diverged data, which older files still are. */
     uint64_t ancestry_since;
@@ -68,7 +68,7 @@ struct token_file {
     bool copied;       /* a full sync has replaced the data of all files that state no position */
     struct token_end end;
     struct token_memory memory;
-    struct token_wish wish;
+    struct desired_members_stamp desired;
     struct member_list list;
     char node[41]; /* under sentinels: its ID in the lists of in_sync.h; "": none */
 };
@@ -84,10 +84,10 @@ struct votes_sh {
     _Atomic uint64_t promised; /* the highest token that it has promised, or had as primary */
     _Atomic uint64_t data;     /* token of the newest primary that wrote the data */
     _Atomic uint64_t complete; /* 1: they have all that it has acknowledged; or the value above */
-    _Atomic uint64_t leads;    /* its token as primary; 0: it is not the primary */
-    _Atomic uint64_t led;      /* the token of its last term as primary */
-    _Atomic int64_t acked_ns;  /* when it last acknowledged something to a primary */
-    _Atomic uint64_t known;    /* 1: `promised` is at least that of the file */
+    _Atomic uint64_t primary_token;      /* its token as primary; 0: it is not the primary */
+    _Atomic uint64_t last_primary_token; /* the token of its last term as primary */
+    _Atomic int64_t acked_ns;            /* when it last acknowledged something to a primary */
+    _Atomic uint64_t known;              /* 1: `promised` is at least that of the file */
     /* It may serve clients until then; 0: its lease is over; below: it has had none yet under this
      * token. Workers write a sentinel's lease, by compare-and-swap. */
     _Atomic int64_t lease_ns;
@@ -117,7 +117,7 @@ struct votes_sh {
     char why[VOTES_WHY];          /* why no primary serves clients; "": one does. Under CONFIG */
     _Atomic int64_t forced_ns;    /* KVSTASH TAKEOVER counts until then; a worker sets it */
     struct token_position loaded; /* the first loader writes this, and the master reads it */
-    int64_t wish_ms; /* since_ms of the quorum-members last chosen as primary; replicator only */
+    int64_t desired_ms; /* since_ms of the quorum-members last chosen as primary; replicator only */
     _Atomic uint64_t ancestry, ancestry_since; /* as in struct token_file */
     /* The data get this one with their next token: it is their source's, or this primary's own. */
     _Atomic uint64_t next_ancestry;

@@ -3,8 +3,8 @@
  * There are few tunnels, and each moves little, so any event makes this module serve all of them.
  * The descriptors are in one edge-triggered epoll. A tunnel buffers one piece in each direction; a
  * side that does not read makes the other side wait. The HTTP server closes slow connections
- * (patience.h), and a tunnel closes when the server has done so, or when nothing has moved for a
- * while.
+ * (request_deadline.h), and a tunnel closes when the server has done so, or when nothing has moved
+ * for a while.
  */
 #include "lib/web/https.h"
 
@@ -18,9 +18,9 @@
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "lib/web/mhd.h"
-#include "lib/web/patience.h"
+#include "lib/web/request_deadline.h"
 
-#define TUNNELS PATIENCE_CONNECTIONS
+#define TUNNELS REQUEST_DEADLINE_CONNECTIONS
 #define PIECE 16384u /* a record of TLS */
 #define IDLE_TIMEOUT_NS 10000000000LL
 
@@ -281,7 +281,7 @@ https_run(struct MHD_Daemon *http)
 }
 
 bool
-https_knows(struct MHD_Connection *c)
+https_has_trusted_client(struct MHD_Connection *c)
 {
     const union MHD_ConnectionInfo *info = mhd.get_connection_info(
         c, MHD_CONNECTION_INFO_CONNECTION_FD);

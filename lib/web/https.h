@@ -30,6 +30,6 @@ int https_events(void);
 /* Accepts new connections for the HTTP server, and moves all bytes that are ready. */
 void https_run(struct MHD_Daemon *http);
 /* Has the client shown a client certificate that a trusted CA has signed? */
-bool https_knows(struct MHD_Connection *c);
+bool https_has_trusted_client(struct MHD_Connection *c);
 
 #endif

@@ -10,7 +10,7 @@
 #include "lib/base/log/audit_line.h"
 #include "lib/base/loopback.h"
 #include "lib/web/mhd.h"
-#include "lib/web/patience.h"
+#include "lib/web/request_deadline.h"
 
 #define IDLE_TIMEOUT_S 10u /* closes a connection on which nothing moves */
 #define TURN_MS 1000u      /* between two checks for slow clients, at most */
@@ -48,7 +48,7 @@ site_judge(struct site *s, struct MHD_Connection *c, const char *const command[2
         c, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
     char *password = NULL, *name = mhd.basic_auth_get_username_password(c, &password);
     struct reader r = {.here = peer && loopback_is(peer->client_addr) && is_called_directly(c),
-        .proven = https_knows(c),
+        .proven = https_has_trusted_client(c),
         .name = name,
         .password = password};
     enum access access = s->judge(s->owner, &r, command);
@@ -206,10 +206,10 @@ site_open(struct site *s, int listener, https_context *context, void *arg)
         {context ? MHD_OPTION_END : MHD_OPTION_LISTEN_SOCKET, own, NULL},
         {MHD_OPTION_END, 0, NULL}};
     s->http = mhd.start_daemon(flags, 0, NULL, NULL, answer_request, s, MHD_OPTION_ARRAY, socket,
-        MHD_OPTION_CONNECTION_LIMIT, PATIENCE_CONNECTIONS, MHD_OPTION_NOTIFY_CONNECTION,
-        patience_connection, NULL, MHD_OPTION_NOTIFY_COMPLETED, patience_completed, NULL,
-        MHD_OPTION_CONNECTION_TIMEOUT, IDLE_TIMEOUT_S, MHD_OPTION_SIGPIPE_HANDLED_BY_APP, 1,
-        MHD_OPTION_END);
+        MHD_OPTION_CONNECTION_LIMIT, REQUEST_DEADLINE_CONNECTIONS, MHD_OPTION_NOTIFY_CONNECTION,
+        request_deadline_on_connection, NULL, MHD_OPTION_NOTIFY_COMPLETED,
+        request_deadline_on_completed, NULL, MHD_OPTION_CONNECTION_TIMEOUT, IDLE_TIMEOUT_S,
+        MHD_OPTION_SIGPIPE_HANDLED_BY_APP, 1, MHD_OPTION_END);
     if (!s->http && own >= 0)
         close(own);
     return s->http != NULL;
@@ -234,7 +234,7 @@ unsigned
 site_run(struct site *s)
 {
     MHD_UNSIGNED_LONG_LONG ms;
-    patience_look();
+    request_deadline_enforce();
     https_run(s->http);
     mhd.run(s->http);
     https_run(s->http); /* forwards the answers */

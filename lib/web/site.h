@@ -2,8 +2,8 @@
  *
  * libmicrohttpd handles HTTP, in the caller's thread. A page is written whole into one buffer, and
  * copied for its connection, of which there are few. A client that reads or sends slowly is
- * disconnected (patience.h). A Content-Security-Policy forbids the browser to load anything from
- * elsewhere, so that a text that looks like a script stays a text.
+ * disconnected (request_deadline.h). A Content-Security-Policy forbids the browser to load anything
+ * from elsewhere, so that a text that looks like a script stays a text.
  *
  * Each page names a command, and a user that may run the command may read the page. Name and
  * password come by HTTP Basic authentication (RFC 7617); a certificate can replace the password

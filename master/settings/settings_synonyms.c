@@ -7,7 +7,7 @@
 #include <strings.h>
 
 #include "lib/base/decimal.h"
-#include "lib/web/place.h"
+#include "lib/web/listen_address.h"
 #include "master/settings/settings.h"
 
 /* One value of a synonym, and where it stands. */
@@ -28,12 +28,12 @@ take_as(const struct given *g, enum param_id id, const char *text)
 static bool
 take_listen(const struct given *g, const struct synonym *y)
 {
-    char whole[PLACE_MAX], address[PLACE_MAX];
+    char whole[LISTEN_ADDRESS_MAX], address[LISTEN_ADDRESS_MAX];
     const char *text = g->text;
-    const char *wrong = place_read(text, strlen(text), whole);
+    const char *wrong = listen_address_read(text, strlen(text), whole);
     if (wrong)
         return settings_fail(g->error, "%s: %s is '%.200s': %s", g->where, y->key, g->text, wrong);
-    const char *port = place_split(whole, address);
+    const char *port = listen_address_split(whole, address);
     bool names_address = text[0] != ':' && strchr(text, ':');
     return take_as(g, PARAM_PORT, port) && (!names_address || take_as(g, PARAM_BIND, address));
 }

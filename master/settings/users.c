@@ -60,7 +60,7 @@ users_look(const char *path, struct buf *text)
     }
     buf_clear(text, SIZE_MAX);
     buf_append(text, plain, len);
-    const size_t wrong = text_first_wrong(plain, len);
+    const size_t wrong = text_first_invalid(plain, len);
     for (size_t i = 0; i < wrong && wrong < len; i++)
         line += plain[i] == '\n';
     if (wrong < len)

@@ -338,11 +338,11 @@ judge_snapshot(const struct boot_facts *f)
     if (!r->watched || rdb->fingerprint == 0)
         return judge_by_traces(f);
     struct persist_seen_sh seen = r->seen;
-    const struct seen_file file = {rdb->fingerprint, rdb->put_ns, rdb->changed_ns, rdb->bytes, rdb->file.inode};
-    seen_recognize(&seen, &file);
+    const struct dbfile_seen_file file = {rdb->fingerprint, rdb->put_ns, rdb->changed_ns, rdb->bytes, rdb->file.inode};
+    dbfile_seen_recognize(&seen, &file);
     const bool had_arrived = seen.arrived == rdb->fingerprint, saw_other = seen.arrived != 0 || seen.outdated != 0;
-    seen_look(&seen, &file, 0);
-    if (seen_is_superseded(&seen, rdb->fingerprint) || (seen.saving && has_own_ticket(r, rdb)))
+    dbfile_seen_check(&seen, &file, 0);
+    if (dbfile_seen_is_superseded(&seen, rdb->fingerprint) || (seen.saving && has_own_ticket(r, rdb)))
         return UNCHANGED;
     if (seen.own == 0 && r->keys > 0 && survey_is_of(rdb, r->lineage) && !is_newer(r, rdb) && is_left_by_server(f))
         return UNCHANGED; /* an older version's last save, which was away when this one started */

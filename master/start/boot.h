@@ -8,7 +8,7 @@
  * loads the log instead if that is a later state of it: the snapshot is still the one that the
  * log's server loaded or saved last, and the log's whole groups reach a higher log sequence number.
  *
- * The region knows a snapshot by its fingerprint (persist/seen.h), and a log by its lineage and its
+ * The region knows a snapshot by its fingerprint (persist/dbfile_seen.h), and a log by its lineage and its
  * last log sequence number. The directory's identity says which region had its data last, and
  * whether that server shut down cleanly.
  *

@@ -11,7 +11,7 @@
 #include "lib/base/log/log.h"
 #include "master/start/loss_note.h"
 #include "persist/last_save.h"
-#include "persist/prove.h"
+#include "persist/load_verify.h"
 #include "replication/replica/remedy.h"
 
 bool
@@ -34,7 +34,7 @@ is_usable(const struct condemned *k, const char *dir, char path[LOADING_PATH_MAX
     snprintf(path, LOADING_PATH_MAX, "%s/%s", dir, k->name);
     if (!k->saved.is_whole)
         return false;
-    if (prove_whole(LOADING_RDB, path, why, sizeof why))
+    if (load_verify_files(LOADING_RDB, path, why, sizeof why))
         return true;
     log_warning("%s", why);
     return false;
@@ -48,7 +48,7 @@ replace_snapshot(int dir, const char *salvaged, const char *dbfilename)
     kept_name(dir, dbfilename, former, sizeof former);
     if (former[0] && !kept_make(dir, dbfilename, former))
         return false;
-    const struct kept_file file = kept_look(dir, salvaged);
+    const struct kept_file file = kept_stat(dir, salvaged);
     last_save_write(dir, LAST_SAVE_LATEST, &file);
     if (renameat(dir, salvaged, dir, dbfilename) != 0)
         return false;

@@ -19,7 +19,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include "lib/base/allowed.h"
+#include "lib/base/syscall_probe.h"
 #include "lib/base/clock.h"
 #include "lib/base/fallback.h"
 #include "lib/base/log/log.h"
@@ -432,8 +432,8 @@ fit_descriptors(struct settings *s, uint32_t own)
         return;
     rlim_t want = clients + own > DESCRIPTORS_MAX ? clients + own : DESCRIPTORS_MAX;
     l.rlim_cur = l.rlim_max < want ? l.rlim_max : want;
-    if (!allowed(ALLOWED_LIMITS) || setrlimit(RLIMIT_NOFILE, &l) != 0)
-        fallback_use(FALLBACK_SETRLIMIT, "%s", allowed(ALLOWED_LIMITS) ? strerror(errno) : ALLOWED_FORBIDDEN);
+    if (!syscall_probe_allows(SYSCALL_PROBE_SETRLIMIT) || setrlimit(RLIMIT_NOFILE, &l) != 0)
+        fallback_use(FALLBACK_SETRLIMIT, "%s", syscall_probe_allows(SYSCALL_PROBE_SETRLIMIT) ? strerror(errno) : SYSCALL_PROBE_FORBIDDEN);
     if (getrlimit(RLIMIT_NOFILE, &l) != 0 || l.rlim_cur >= clients + own) {
         fallback_end(FALLBACK_MAXCLIENTS);
         return;

@@ -15,11 +15,11 @@
 #include <unistd.h>
 
 #include "lib/base/fd.h"
-#include "lib/base/sibling.h"
+#include "lib/base/sibling_program.h"
 #include "lib/base/supervise.h"
 #include "lib/base/xassert.h"
 #include "master/handover.h"
-#include "persist/prove.h"
+#include "persist/load_verify.h"
 
 #define WORK_NAME "kvstash.converting" /* the temporary server's directory */
 #define LOOK_US 20000
@@ -128,7 +128,7 @@ static enum member_backup_result
 stage_snapshot(struct member_backup *b, struct settings *s, const char *path)
 {
     char why[SURVEY_WHY_MAX];
-    if (!prove_whole(LOADING_RDB, path, why, sizeof why))
+    if (!load_verify_files(LOADING_RDB, path, why, sizeof why))
         return refuse_backup(b, "--restore-from: %s. Nothing is changed", why);
     const bool is_linked = linkat(AT_FDCWD, path, AT_FDCWD, b->staged, AT_SYMLINK_FOLLOW) == 0;
     return is_linked ? MEMBER_BACKUP_READY : convert_to_snapshot(b, s);
@@ -228,7 +228,7 @@ member_backup_prepare(struct member_backup *b, struct settings *settings, const 
         return refuse_backup(b, "%s. Nothing is changed", until.why);
     const uint64_t argument = o->restore_until ? restored_checksum_until(o->restore_from, &until)
                                                : restored_checksum_argument(o->restore_from);
-    sibling_path(handover_program(), "kvstash-cli", b->tool, sizeof b->tool);
+    sibling_program_path(handover_program(), "kvstash-cli", b->tool, sizeof b->tool);
     snprintf(b->staged, sizeof b->staged, "%s/" MEMBER_BACKUP_PREFIX "%016" PRIx64, dir, argument);
     return decide_backup(b, settings, o, argument);
 }

@@ -220,7 +220,7 @@ keep_abandoned(const struct member_restore *m)
 static bool
 is_file_unchanged(const struct member_backup *b)
 {
-    const struct kept_file now = kept_look(AT_FDCWD, b->found_at);
+    const struct kept_file now = kept_stat(AT_FDCWD, b->found_at);
     return kept_is_same(&now, &b->found);
 }
 

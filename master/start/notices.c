@@ -8,7 +8,7 @@
 #include "lib/base/fallback.h"
 #include "lib/base/log/log.h"
 #include "lib/base/text.h"
-#include "lib/web/place.h"
+#include "lib/web/listen_address.h"
 #include "master/settings/users.h"
 #include "master/start/limits.h"
 #include "master/start/region_open.h"
@@ -51,7 +51,7 @@ notices_settings(const struct settings *s)
         log_warning("%s", text);
     for (id = 0; id < PARAM_COUNT; id++) {
         const char *value = params[id].text >= 0 ? settings_text(s, (enum param_id)id) : "";
-        if (text_first_wrong(value, strlen(value)) < strlen(value))
+        if (text_first_invalid(value, strlen(value)) < strlen(value))
             log_warning("%s: %s has bytes that are not UTF-8 (is the file in cp1252?): clients "
                         "must send exactly the same bytes",
                 s->where[id], params[id].name);
@@ -89,7 +89,7 @@ notices_metrics_access(const struct settings *s)
     const char *where = settings_text(s, PARAM_PROMETHEUS_LISTEN);
     if (!where[0])
         return;
-    place_split(where, address);
+    listen_address_split(where, address);
     if (!users_are_open() || !is_reachable(address))
         return;
     if (settings_number(s, PARAM_PROTECTED_MODE) && settings_number(s, PARAM_PROMETHEUS_TLS) &&

@@ -28,7 +28,7 @@
 #include "master/start/restored.h"
 #include "master/start/start_load.h"
 #include "master/start/start_log.h"
-#include "persist/prove.h"
+#include "persist/load_verify.h"
 #include "persist/region_save.h"
 #include "replication/replica/token_file.h"
 #include "runtime/server/control.h"
@@ -269,7 +269,8 @@ give_up_unusable_data(struct start_data *d, struct boot_facts *facts)
     char why[sizeof c->text];
     if (c->what == BOOT_REFUSE)
         snprintf(why, sizeof why, "%s", c->text);
-    else if (c->what != BOOT_LOAD || c->upgrade || prove_whole(c->source, c->path, why, sizeof why))
+    else if (c->what != BOOT_LOAD || c->upgrade ||
+        load_verify_files(c->source, c->path, why, sizeof why))
         return;
     facts->gives_up = true;
     boot_decide(&d->choice, facts);
@@ -340,7 +341,7 @@ verify_files(struct start_data *d)
     if (d->choice.what != BOOT_LOAD || !has_data)
         return true;
     log_notice("verifying %s before it replaces the data in the region", d->choice.path);
-    return prove_whole(d->choice.source, d->choice.path, why, sizeof why) ||
+    return load_verify_files(d->choice.source, d->choice.path, why, sizeof why) ||
         set_error(d, "%s. %s", why, d->choice.way_back);
 }
 
@@ -481,8 +482,8 @@ keep_snapshot(struct start_data *d)
             strerror(errno));
     else if (keep)
         log_notice("%s contains data that are not loaded: it is kept as %s", rdb->path, rdb->kept);
-    if (!keep || kept_look(AT_FDCWD, rdb->kept).inode)
-        d->may_replace = kept_look(AT_FDCWD, rdb->path);
+    if (!keep || kept_stat(AT_FDCWD, rdb->kept).inode)
+        d->may_replace = kept_stat(AT_FDCWD, rdb->path);
 }
 
 /* Notes the files that this start has found, so that no later start takes them for a restore. But
@@ -494,9 +495,9 @@ note_files(const struct start_data *d)
     const struct survey *s = &d->files;
     struct persist_seen_sh *seen = &((struct control_sh *)d->region->shared)->persist.seen;
     const bool is_lone = d->choice.what == BOOT_EMPTY && !d->awaits_backup;
-    seen_start(seen, settings_text(d->settings, PARAM_DBFILENAME), is_lone ? 0 : s->rdb.fingerprint,
-        s->rdb.file.inode, s->log.fingerprint ? s->log.fingerprint : s->log_old.fingerprint,
-        clock_wall_ms());
+    dbfile_seen_start(seen, settings_text(d->settings, PARAM_DBFILENAME),
+        is_lone ? 0 : s->rdb.fingerprint, s->rdb.file.inode,
+        s->log.fingerprint ? s->log.fingerprint : s->log_old.fingerprint, clock_wall_ms());
     if (is_lone)
         seen->arrived = s->rdb.fingerprint;
 }

@@ -8,7 +8,7 @@
 #include "lib/base/log/log.h"
 #include "lib/base/supervise.h"
 #include "persist/last_save.h"
-#include "persist/prove.h"
+#include "persist/load_verify.h"
 
 void
 start_log_verify(struct start_data *d, struct boot_facts *facts)
@@ -19,7 +19,7 @@ start_log_verify(struct start_data *d, struct boot_facts *facts)
         return;
     log_notice("verifying %s, which may be newer than the snapshot", log->path);
     supervise_extend("Verifying the append-only file");
-    facts->log_is_unfit = !prove_log(log->path, &log->ticket, why, sizeof why);
+    facts->log_is_unfit = !load_verify_log(log->path, &log->ticket, why, sizeof why);
     if (facts->log_is_unfit)
         log_warning("the append-only file is kept but NOT loaded, so the server lacks the writes "
                     "since its last snapshot. %s",

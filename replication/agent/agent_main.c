@@ -21,7 +21,7 @@
 #include "replication/agent/subprocess.h"
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
-#include "lib/base/sibling.h"
+#include "lib/base/sibling_program.h"
 #include "lib/resp/sentinel_login.h"
 #include "replication/cluster/cluster_tasks.h"
 #include "replication/replica/replica.h"
@@ -59,7 +59,8 @@ struct agent {
 static void
 name_program(struct agent *a)
 {
-    sibling_path(a->engine.control->program, PROGRAM, a->program.path, sizeof a->program.path);
+    sibling_program_path(
+        a->engine.control->program, PROGRAM, a->program.path, sizeof a->program.path);
     a->program.argv[0] = PROGRAM;
     a->program.argv[1] = a->engine.cluster ? "--node" : "--member";
     a->program.label = a->engine.cluster ? "cluster" : "sentinel";

@@ -306,11 +306,11 @@ put_member(struct conf_writer *f)
 static bool
 may_announce_alias(struct engine *e)
 {
-    char own[PARAM_TEXT_MAX], wish[PARAM_TEXT_MAX];
+    char own[PARAM_TEXT_MAX], desired[PARAM_TEXT_MAX];
     struct replica_role member[VOTES_MEMBERS];
     config_read_text(e, PARAM_REPLICA_ANNOUNCE_IP, own);
-    config_read_text(e, PARAM_QUORUM_MEMBERS, wish);
-    for (unsigned i = 0, n = votes_split(wish, member); i < n; i++)
+    config_read_text(e, PARAM_QUORUM_MEMBERS, desired);
+    for (unsigned i = 0, n = votes_split(desired, member); i < n; i++)
         if (votes_is_at(&member[i], own, member[i].port))
             return false;
     return own[0] && !address_is_ip(own);

@@ -90,17 +90,17 @@ find_missing_nodes(const struct engine *e, const struct in_sync_list *list, stru
         return;
     const unsigned master = *(const volatile uint16_t *)&map->node[own].master;
     const unsigned primary = master < CLUSTER_NODES_MAX ? master : own;
-    const bool leads = is_primary(e), is_short = s->waits;
-    s->was_primary = !leads && primary == own;
-    s->waits |= !leads && (primary == own || (map->node[primary].flags & CLUSTER_FAIL));
+    const bool acts_as_primary = is_primary(e), is_short = s->waits;
+    s->was_primary = !acts_as_primary && primary == own;
+    s->waits |= !acts_as_primary && (primary == own || (map->node[primary].flags & CLUSTER_FAIL));
     for (unsigned i = 0; i < map->nodes && i < CLUSTER_NODES_MAX; i++) {
         const struct cluster_node_sh *n = &map->node[i];
         if (i == own || (i != primary && n->master != primary))
             continue;
         s->one_copy |= s->copies == 1 && !(n->flags & CLUSTER_NOFAILOVER);
         const bool is_needed = is_short || in_sync_state_of(list, n->id) != IN_SYNC_UNLISTED;
-        if (leads ? is_needed && count_links(e, n->id) == 0
-                  : s->waits && (n->flags & CLUSTER_FAIL)) {
+        if (acts_as_primary ? is_needed && count_links(e, n->id) == 0
+                            : s->waits && (n->flags & CLUSTER_FAIL)) {
             s->waits = true;
             add_address(s, n->ip, n->port ?: n->tls_port);
         }

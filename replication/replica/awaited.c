@@ -120,7 +120,7 @@ uint64_t
 awaited_confirmed(const struct engine *e)
 {
     const struct awaited_copy copy = awaited_read(e);
-    if (copy.version.token < atomic_load(&votes_shared(e->control)->leads))
+    if (copy.version.token < atomic_load(&votes_shared(e->control)->primary_token))
         return 0;
     return in_sync_confirmed(
         &copy.list, awaited_shared(e)->node, acked_by, replica_shared(e->control));

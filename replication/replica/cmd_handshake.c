@@ -171,9 +171,9 @@ exchange_tokens(struct cmd *c, struct link *l, bool copies)
     l->token = (uint64_t)token;
     l->copies = copies;
     set_option(l, SYNC_HANDOFF_VOTES, true);
-    bool leads = atomic_load(&votes_shared(e->control)->leads) != 0;
+    bool is_primary = atomic_load(&votes_shared(e->control)->primary_token) != 0;
     uint64_t end = replica_offset(r);
-    if (copies && !leads && replica_has_data(r) && r->upstream.applied > end)
+    if (copies && !is_primary && replica_has_data(r) && r->upstream.applied > end)
         end = r->upstream.applied; /* its files contained the data, but no backlog */
     find_ip(&l->handoff, c->session);
     replica_ids(r, &ids);
@@ -189,7 +189,7 @@ exchange_tokens(struct cmd *c, struct link *l, bool copies)
             (unsigned long)promise_ancestry(votes_shared(e->control)));
     snprintf(text, sizeof text, "OK %lu %lu %s %lu %lu %d %ld %s%s",
         (unsigned long)promise_token(votes_shared(e->control)),
-        leads || copies ? (unsigned long)end : ULONG_MAX, ids.id2, (unsigned long)ids.second,
+        is_primary || copies ? (unsigned long)end : ULONG_MAX, ids.id2, (unsigned long)ids.second,
         (unsigned long)r->upstream.applied_db, votes_has_lease(e),
         (long)((clock_wall_ms() - e->control->started_ms) / 1000), ancestry,
         member_list_write(&list, members));

@@ -34,7 +34,7 @@ static long
 lease_ms(const struct votes_sh *v)
 {
     int64_t left_ns = atomic_load(&v->lease_ns) - clock_boot_ns();
-    return atomic_load(&v->leads) != 0 && left_ns > 0 ? (long)(left_ns / 1000000) : 0;
+    return atomic_load(&v->primary_token) != 0 && left_ns > 0 ? (long)(left_ns / 1000000) : 0;
 }
 
 static void
@@ -42,13 +42,13 @@ put_role(struct buf *text, const struct engine *e, const struct votes_answer *a)
 {
     const struct replica_sh *r = replica_shared(e->control);
     const struct replica_role role = replica_reported_role(e);
-    bool leads = !role.host[0], alone = votes_is_alone(&role);
-    buf_printf(text, "role:%s\r\n", leads ? "leader" : alone ? "alone" : "follower");
+    bool is_primary = !role.host[0], alone = votes_is_alone(&role);
+    buf_printf(text, "role:%s\r\n", is_primary ? "leader" : alone ? "alone" : "follower");
     buf_printf(text, "data:%lu\r\noffset:%lu\r\ncomplete:%d\r\n", (unsigned long)a->data,
-        (unsigned long)(leads ? replica_offset(r) : a->offset), a->complete);
+        (unsigned long)(is_primary ? replica_offset(r) : a->offset), a->complete);
     if (alone && a->offset == atomic_load(&r->quiet_to)) /* the end of a former primary's writes */
         buf_printf(text, "written:%lu\r\n", (unsigned long)atomic_load(&r->quiet_from));
-    if (leads || alone)
+    if (is_primary || alone)
         buf_append_str(text, "leader:\r\n");
     else
         buf_printf(text, "leader:%s %u\r\n", role.host, role.port);
@@ -121,7 +121,7 @@ reply_state(struct cmd *c)
         correct_first_snapshot(e->control, &a);
     buf_printf(&text, "server:%s\r\nmanaged:%d\r\ngroup:%s\r\n", a.server, managed_on(e), m->group);
     buf_printf(&text, "token:%lu\r\nleads:%lu\r\nled:%lu\r\n", (unsigned long)a.promised,
-        (unsigned long)atomic_load(&v->leads), (unsigned long)a.led);
+        (unsigned long)atomic_load(&v->primary_token), (unsigned long)a.last_primary_token);
     put_role(&text, e, &a);
     buf_printf(&text, "lease_ms:%ld\r\nlasts_ms:%ld\r\nclock_ns:%ld\r\n", lease_ms(v), a.lasts_ms,
         (long)clock_boot_ns());
@@ -255,7 +255,7 @@ is_done(const struct engine *e, const struct words *w)
     if (!managed_on(e) || atomic_load(&v->promised) != w->by.token)
         return false;
     if (w->what == LEAD || w->what == ADOPT)
-        return atomic_load(&v->leads) == w->by.token && !role.host[0];
+        return atomic_load(&v->primary_token) == w->by.token && !role.host[0];
     return w->what == FOLLOW && role.port == w->role.port &&
         strcasecmp(role.host, w->role.host) == 0;
 }
@@ -306,7 +306,8 @@ prolong_pause(struct engine *e, uint64_t token)
     const int64_t now_ms = clock_wall_ms(), left_ms = lease_ms(v);
     const int64_t end_ms = now_ms + left_ms + PAUSE_MARGIN_MS;
     int64_t until_ms = atomic_load(&e->control->pause_until_ms);
-    if (left_ms > 0 && token > atomic_load(&v->leads) && until_ms > now_ms && until_ms < end_ms)
+    if (left_ms > 0 && token > atomic_load(&v->primary_token) && until_ms > now_ms &&
+        until_ms < end_ms)
         atomic_compare_exchange_strong(&e->control->pause_until_ms, &until_ms, end_ms);
 }
 

@@ -192,7 +192,7 @@ cmd_kvstash_takeover(struct cmd *c)
     char why[VOTES_WHY];
     unsigned answer;
     if (!c->session->awaits) {
-        if (!votes_on(c->engine) || atomic_load(&v->leads) != 0) {
+        if (!votes_on(c->engine) || atomic_load(&v->primary_token) != 0) {
             cmd_error(c,
                 "ERR KVSTASH TAKEOVER is for a server of quorum-members that is not the primary");
             return;

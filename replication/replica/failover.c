@@ -80,13 +80,13 @@ successor(const struct engine *e, unsigned excluded)
 /* ---- the steps of a failover ----------------------------------------------------------------- */
 
 void
-failover_end(struct engine *e, bool leads, const char *why)
+failover_end(struct engine *e, bool resumes_as_primary, const char *why)
 {
     static const struct replica_role none;
     struct failover_sh *f = failover_shared(e);
     config_enter(e);
     bool runs = atomic_load(&f->state) != FAILOVER_NONE;
-    if (runs && leads)
+    if (runs && resumes_as_primary)
         replica_ask_role_locked(
             e, &none, NULL); /* first, so that the failover continues after a crash here */
     if (runs)

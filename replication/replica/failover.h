@@ -37,7 +37,8 @@ void failover_look(struct engine *e, struct failover_survey survey);
 /* May REPLICAOF name this primary, or NO ONE? Not while writes are paused, as in Redis. Once this
  * server replicates its successor, which may be dead, naming another primary ends the failover. */
 bool failover_yields(struct engine *e, const struct replica_role *to);
-/* Ends the failover and its pause of writes. leads: this server becomes the primary again. */
-void failover_end(struct engine *e, bool leads, const char *why);
+/* Ends the failover and its pause of writes. resumes_as_primary: this server becomes the primary
+ * again. */
+void failover_end(struct engine *e, bool resumes_as_primary, const char *why);
 
 #endif

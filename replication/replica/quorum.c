@@ -151,7 +151,7 @@ awaited_replicas_have(const struct engine *e, struct quorum_goal *goal)
 {
     const struct votes_sh *v = votes_shared(e->control);
     const uint64_t confirmed = awaited_confirmed(e);
-    return atomic_load(&v->data) == atomic_load(&v->leads) && confirmed != 0 &&
+    return atomic_load(&v->data) == atomic_load(&v->primary_token) && confirmed != 0 &&
         confirmed >= needed_offset(e, goal);
 }
 

@@ -95,10 +95,10 @@ replica_role_is_same(const struct replica_role *a, const struct replica_role *b)
 static void
 change_role(struct replica_sh *r, const struct replica_role *role)
 {
-    bool leads = replica_role(r).host[0] == '\0';
-    if (leads && role->host[0])
+    bool is_primary = replica_role(r).host[0] == '\0';
+    if (is_primary && role->host[0])
         atomic_store(&r->upstream.data, UPSTREAM_DATA_NONE);
-    if (!leads && !role->host[0]) {
+    if (!is_primary && !role->host[0]) {
         /* its own replicas may have got a command that it has not run */
         if (r->upstream.applied != replica_offset(r))
             atomic_store(&r->upstream.data, UPSTREAM_DATA_NONE);
@@ -116,7 +116,7 @@ start(struct control_sh *c)
 {
     struct replica_sh *r = replica_shared(c);
     const struct replica_role role = configured(c);
-    const bool led = atomic_load(&r->ids_now) != 0 && !replica_role(r).host[0];
+    const bool was_primary = atomic_load(&r->ids_now) != 0 && !replica_role(r).host[0];
     if (atomic_load(&r->ids_now) == 0) {
         const struct replica_role first = votes_had_primary(c) ? (struct replica_role){0} : role;
         reset_ids(r);
@@ -130,7 +130,7 @@ start(struct control_sh *c)
     r->upstream.configured = role;
     atomic_store(&r->upstream.role_ms, clock_ms());
     /* a former primary steps down once its stream has all of its log (replicator/role.c) */
-    if (!led && !replica_role(r).host[0] && votes_must_wait(c))
+    if (!was_primary && !replica_role(r).host[0] && votes_must_wait(c))
         replica_set_role(r, &votes_alone);
     atomic_store(
         &c->alone, votes_is_alone(&r->upstream.role[atomic_load(&r->upstream.role_now) % 2]));
@@ -139,7 +139,7 @@ start(struct control_sh *c)
     atomic_store(&r->upstream.reads, follows);
     atomic_store(&r->upstream.feeds, 0);
     if (follows) /* it may have stopped just after it was elected */
-        atomic_store(&votes_shared(c)->leads, 0);
+        atomic_store(&votes_shared(c)->primary_token, 0);
 }
 
 void

@@ -107,7 +107,7 @@ put_managed(const struct engine *e, struct buf *text)
     int64_t left_ns = atomic_load(&v->lease_ns) - clock_boot_ns();
     buf_printf(text, "sentinel_group:%s\r\nsentinel_token:%lu\r\nsentinel_lease_ms:%ld\r\n",
         managed_shared(e->control)->group, (unsigned long)atomic_load(&v->promised),
-        atomic_load(&v->leads) != 0 && left_ns > 0 ? (long)(left_ns / 1000000) : 0L);
+        atomic_load(&v->primary_token) != 0 && left_ns > 0 ? (long)(left_ns / 1000000) : 0L);
 }
 
 /* Members have the same passwords, and each also asks itself for its vote. A member that could not
@@ -139,15 +139,15 @@ put_votes(struct engine *e, struct buf *text)
         snprintf(why, sizeof why, /* sentinels know it by its first word (server_stats.c) */
             "masterauth does not match this server's own password, so the next primary will reject "
             "it: set it to the password shared by all servers of the group");
-    bool answers = atomic_load(&v->leads) != 0 && votes_has_lease(e);
+    bool answers = atomic_load(&v->primary_token) != 0 && votes_has_lease(e);
     buf_printf(text, "quorum_answers:%d\r\nquorum_may_lack_writes:%d\r\nquorum_fault:%s\r\n",
         answers, atomic_load(&v->lacks) != 0, why);
     struct member_list list;
     votes_list(e, &list);
-    char wish[PARAM_TEXT_MAX];
-    config_read_text(e, PARAM_QUORUM_MEMBERS, wish);
+    char desired[PARAM_TEXT_MAX];
+    config_read_text(e, PARAM_QUORUM_MEMBERS, desired);
     buf_printf(text, "quorum_list:%s\r\nquorum_configured:%s\r\nquorum_group_id:%016lx\r\n",
-        list.text, wish, (unsigned long)list.id);
+        list.text, desired, (unsigned long)list.id);
 }
 
 static void
@@ -172,7 +172,7 @@ put_stream(struct engine *e, struct buf *text, const struct replica_sh *r)
         buf_printf(text, "quorum_members:%u\r\nquorum_token:%lu\r\nquorum_leads:%d\r\n",
             atomic_load(&e->control->members),
             (unsigned long)atomic_load(&votes_shared(e->control)->promised),
-            atomic_load(&votes_shared(e->control)->leads) != 0);
+            atomic_load(&votes_shared(e->control)->primary_token) != 0);
     if (votes_on(e))
         put_votes(e, text);
     if (votes_needs_lease(e))

@@ -191,7 +191,7 @@ hang_up(struct tls_relay *t)
     ev_timer_stop(t->loop, &t->look);
     ERR_clear_error();
     if (!t->cannot_send && t->own)
-        tls_socket_bye(t->own);
+        tls_socket_send_alert(t->own);
     else if (!t->cannot_send && SSL_is_init_finished(t->ssl))
         SSL_shutdown(t->ssl); /* sends close_notify, if the socket has room */
     ERR_clear_error();

@@ -44,15 +44,15 @@ parse(struct token_file *f, const char *text)
     f->managed = more != NULL;
     if (more)
         sscanf(more, "\nmanaged%*1[ ]%100[A-Za-z0-9._-]", f->group);
-    unsigned long data, from, led;
+    unsigned long data, from, last_primary_token;
     more = strstr(text, "\ndata ");
     if (more && sscanf(more, "\ndata %lu %lu", &data, &from) == 2) {
         f->data = data;
         f->from = from;
     }
     more = strstr(text, "\nled ");
-    if (more && sscanf(more, "\nled %lu", &led) == 1)
-        f->led = led;
+    if (more && sscanf(more, "\nled %lu", &last_primary_token) == 1)
+        f->last_primary_token = last_primary_token;
     more = strstr(text, "\nwhole ");
     unsigned long ticket, offset, region = 0;
     char id[sizeof f->end.id] = "";
@@ -80,7 +80,7 @@ parse(struct token_file *f, const char *text)
     read_line(text, "node", f->node, sizeof f->node);
     more = strstr(text, "\nwish ");
     if (more)
-        sscanf(more, "\nwish %" SCNx64 " %" SCNd64, &f->wish.checksum, &f->wish.since_ms);
+        sscanf(more, "\nwish %" SCNx64 " %" SCNd64, &f->desired.checksum, &f->desired.since_ms);
     more = strstr(text, "\nlist ");
     if (more)
         member_list_read(&f->list, more + strlen("\nlist "));
@@ -139,8 +139,9 @@ write_named(const struct token_file *f, const char *dir, const char *name)
     if (f->data)
         n += snprintf(text + n, sizeof text - (size_t)n, "data %lu %lu\n", (unsigned long)f->data,
             (unsigned long)f->from);
-    if (f->led)
-        n += snprintf(text + n, sizeof text - (size_t)n, "led %lu\n", (unsigned long)f->led);
+    if (f->last_primary_token)
+        n += snprintf(
+            text + n, sizeof text - (size_t)n, "led %lu\n", (unsigned long)f->last_primary_token);
     if (f->end.next)
         n += snprintf(text + n, sizeof text - (size_t)n, "whole %lu %lu %s %016lx\n",
             (unsigned long)f->end.next, (unsigned long)f->end.offset, f->end.id,
@@ -157,9 +158,9 @@ write_named(const struct token_file *f, const char *dir, const char *name)
     if (f->memory.leases_ms)
         n += snprintf(
             text + n, sizeof text - (size_t)n, "leases %" PRIu32 "\n", f->memory.leases_ms);
-    if (f->wish.checksum)
+    if (f->desired.checksum)
         n += snprintf(text + n, sizeof text - (size_t)n, "wish %" PRIx64 " %" PRId64 "\n",
-            f->wish.checksum, f->wish.since_ms);
+            f->desired.checksum, f->desired.since_ms);
     if (f->list.version.token)
         n += write_line(
             text + n, sizeof text - (size_t)n, "list", member_list_write(&f->list, list));

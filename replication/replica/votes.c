@@ -32,7 +32,7 @@ bool
 votes_must_wait(struct control_sh *c)
 {
     bool needs = atomic_load(&c->members) != 0 || atomic_load(&c->managed) != 0;
-    return needs && atomic_load(&votes_shared(c)->leads) == 0;
+    return needs && atomic_load(&votes_shared(c)->primary_token) == 0;
 }
 
 bool
@@ -175,14 +175,14 @@ _Static_assert(MEMBER_LIST_TEXT == PARAM_TEXT_MAX, "a list has room for quorum-m
 void
 votes_list(struct engine *e, struct member_list *list)
 {
-    struct member_list wish = {0};
-    config_read_text(e, PARAM_QUORUM_MEMBERS, wish.text);
+    struct member_list desired = {0};
+    config_read_text(e, PARAM_QUORUM_MEMBERS, desired.text);
     config_enter(e);
     *list = votes_shared(e->control)->list;
     config_leave(e);
     list->text[sizeof list->text - 1] = '\0';
-    if (list->version.token == 0 || !wish.text[0])
-        *list = wish;
+    if (list->version.token == 0 || !desired.text[0])
+        *list = desired;
 }
 
 unsigned
@@ -210,22 +210,22 @@ const char *
 votes_write_group(struct engine *e, char text[GROUP_ID_TEXT])
 {
     struct member_list list;
-    char wish[PARAM_TEXT_MAX];
+    char desired[PARAM_TEXT_MAX];
     votes_list(e, &list);
-    config_read_text(e, PARAM_QUORUM_MEMBERS, wish);
-    return group_id_write(&(struct group_id){list.id, list.text, wish}, text);
+    config_read_text(e, PARAM_QUORUM_MEMBERS, desired);
+    return group_id_write(&(struct group_id){list.id, list.text, desired}, text);
 }
 
 bool
 votes_is_own_group(struct engine *e, const struct group_id *peer)
 {
     struct member_list list;
-    char wish[PARAM_TEXT_MAX];
+    char desired[PARAM_TEXT_MAX];
     if (!votes_on(e))
         return peer->id == 0;
     votes_list(e, &list);
-    config_read_text(e, PARAM_QUORUM_MEMBERS, wish);
-    return group_id_matches(&(struct group_id){list.id, list.text, wish}, peer);
+    config_read_text(e, PARAM_QUORUM_MEMBERS, desired);
+    return group_id_matches(&(struct group_id){list.id, list.text, desired}, peer);
 }
 
 int64_t
@@ -253,13 +253,13 @@ static void
 start(struct control_sh *c)
 {
     struct votes_sh *v = votes_shared(c);
-    struct param_value wish = {0};
+    struct param_value desired = {0};
     struct replica_role member[VOTES_MEMBERS];
     char text[PARAM_TEXT_MAX];
     struct token_file f;
     bool read = votes_read_file(c, &f);
-    config_get(&c->config.live, PARAM_QUORUM_MEMBERS, &wish);
-    param_format(&params[PARAM_QUORUM_MEMBERS], &wish, text);
+    config_get(&c->config.live, PARAM_QUORUM_MEMBERS, &desired);
+    param_format(&params[PARAM_QUORUM_MEMBERS], &desired, text);
     v->list = read && text[0] ? f.list : (struct member_list){0};
     atomic_store(&c->members, votes_split(v->list.version.token ? v->list.text : text, member));
     /* only for a new region; the replicator removes it from the file while the data are loaded */
@@ -337,10 +337,10 @@ gather_facts(const struct engine *e)
     const struct order_sh *reload = order_of(e->control, ORDER_RELOAD);
     const struct replica_role role = replica_role(r);
     uint32_t state = atomic_load(&r->upstream.state);
-    bool leads = atomic_load(&votes_shared(e->control)->leads) != 0;
+    bool is_primary = atomic_load(&votes_shared(e->control)->primary_token) != 0;
     return (struct promise_facts){.now_ns = clock_boot_ns(),
         .has_data = replica_has_data(r),
-        .offset = leads ? replica_offset(r) : r->upstream.applied,
+        .offset = is_primary ? replica_offset(r) : r->upstream.applied,
         .follows = role.host[0] && !votes_is_alone(&role),
         .streams = state == UPSTREAM_CONNECTED,
         .syncs = state == UPSTREAM_SYNC,
@@ -354,19 +354,19 @@ void
 votes_describe(struct engine *e, struct votes_answer *a)
 {
     const struct votes_sh *v = votes_shared(e->control);
-    char wish[PARAM_TEXT_MAX];
-    uint64_t promised, leads;
+    char desired[PARAM_TEXT_MAX];
+    uint64_t promised, primary_token;
     *a = (struct votes_answer){.write_quorum = quorum_setting(e)};
     do { /* the offset and the list must not be older than the tokens that go with them */
         promised = atomic_load(&v->promised);
-        leads = atomic_load(&v->leads);
+        primary_token = atomic_load(&v->primary_token);
         votes_list(e, &a->list);
         const struct promise_facts f = gather_facts(e);
         promise_describe(v, &f, a);
-    } while (a->promised != promised || a->leads != leads);
+    } while (a->promised != promised || a->primary_token != primary_token);
     a->group = votes_group(e, a->list.text);
-    config_read_text(e, PARAM_QUORUM_MEMBERS, wish);
-    a->wish = votes_group(e, wish);
+    config_read_text(e, PARAM_QUORUM_MEMBERS, desired);
+    a->desired = votes_group(e, desired);
     memcpy(a->server, e->control->run_id, REPLICA_ID);
 }
 
@@ -384,9 +384,10 @@ votes_write(const struct votes_answer *a, char line[VOTES_ANSWER_MAX])
     char list[MEMBER_LIST_LINE];
     snprintf(line, VOTES_ANSWER_MAX, "%s" FORM "s" FORM_MORE "d" FORM_END "%s",
         a->outside ? FORM_OUTSIDE : "", (int)a->keys, a->origin, a->list.id, a->ancestry,
-        a->ancestry_since, a->granted, a->promised, a->data, a->offset, a->complete, a->led,
-        a->lasts_ms, a->alive, a->group, a->server, (int)a->memory, a->unserved, 0, a->leads,
-        a->wish, a->write_quorum, member_list_write(&a->list, list));
+        a->ancestry_since, a->granted, a->promised, a->data, a->offset, a->complete,
+        a->last_primary_token, a->lasts_ms, a->alive, a->group, a->server, (int)a->memory,
+        a->unserved, 0, a->primary_token, a->desired, a->write_quorum,
+        member_list_write(&a->list, list));
 }
 
 bool
@@ -397,9 +398,9 @@ votes_read(const char *line, struct votes_answer *a)
     *a = (struct votes_answer){.outside = strncmp(line, FORM_OUTSIDE, strlen(FORM_OUTSIDE)) == 0};
     line += a->outside ? strlen(FORM_OUTSIDE) : 0;
     sscanf(line, FORM "40s" FORM_MORE "*d" FORM_END "%n", &keys, &a->origin, &id, &a->ancestry,
-        &a->ancestry_since, &a->granted, &a->promised, &a->data, &a->offset, &a->complete, &a->led,
-        &a->lasts_ms, &a->alive, &a->group, a->server, &memory, &unserved, &a->leads, &a->wish,
-        &a->write_quorum, &list_at);
+        &a->ancestry_since, &a->granted, &a->promised, &a->data, &a->offset, &a->complete,
+        &a->last_primary_token, &a->lasts_ms, &a->alive, &a->group, a->server, &memory, &unserved,
+        &a->primary_token, &a->desired, &a->write_quorum, &list_at);
     if (list_at == 0 || keys < ELECTION_NO_KEYS || keys > ELECTION_OWN_KEYS ||
         memory < ELECTION_WHOLE || memory > ELECTION_EMPTY || a->lasts_ms < 0 ||
         a->lasts_ms > LASTS_MAX_MS)
@@ -473,7 +474,7 @@ lease_is_missing(const struct engine *e)
 {
     const struct votes_sh *v = votes_shared(e->control);
     bool needs = votes_on(e) || (votes_needs_lease(e) && !e->map);
-    return needs && atomic_load(&v->leads) != 0 && !votes_has_lease(e);
+    return needs && atomic_load(&v->primary_token) != 0 && !votes_has_lease(e);
 }
 
 /* Must the request wait, because this primary may not answer it now? It does not run meanwhile. */

@@ -65,14 +65,14 @@ gather_facts(struct candidate *c)
         .random = rand_next(&c->rand),
         .run_id = r->engine.control->run_id,
         .list = &r->members.list,
-        .wish = r->members.wish.text,
+        .desired = r->members.desired.text,
         .write_quorum = quorum_setting(&r->engine),
         .role = !role.host[0]       ? ELECTOR_PRIMARY
             : votes_is_alone(&role) ? ELECTOR_ALONE
                                     : ELECTOR_REPLICA,
         .promised = atomic_load(&v->promised),
         .data = atomic_load(&v->data),
-        .leads = atomic_load(&v->leads),
+        .primary_token = atomic_load(&v->primary_token),
         .ancestry = atomic_load(&v->ancestry),
         .heard = atomic_load(&v->heard),
         .forced = clock_boot_ns() < atomic_load(&v->forced_ns),
@@ -293,7 +293,7 @@ report_reason(struct candidate *c)
 {
     char why[CANDIDATE_WHY] = "";
     struct votes_sh *v = votes_shared(c->r->engine.control);
-    if (atomic_load(&v->leads) != 0) {
+    if (atomic_load(&v->primary_token) != 0) {
         bool same = strcmp(c->elector.asked, c->r->members.list.text) == 0;
         atomic_store(&v->refuse, same ? refusing(c) : 0);
         return;
@@ -480,7 +480,7 @@ candidate_end(struct candidate *c)
     end_all(c);
     elector_reset(&c->elector);
     c->why[0] = '\0';
-    if (atomic_load(&votes_shared(c->r->engine.control)->leads) == 0)
+    if (atomic_load(&votes_shared(c->r->engine.control)->primary_token) == 0)
         votes_set_why(&c->r->engine, "");
 }
 

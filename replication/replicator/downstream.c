@@ -59,15 +59,15 @@ struct downstream {
     int64_t sent_ns; /* when it was last sent a keepalive, or a part of its snapshot */
     struct lag lag;  /* while it is online */
     struct ack_times times;
-    struct members_wish wish;   /* its quorum-members; "": not reported */
-    uint64_t too_old;           /* the last snapshot that it must not share; 0: none */
-    bool declines;              /* its priority is 0 */
-    unsigned reaches;           /* members, as it has reported for a handover: bits */
-    int64_t reported_ms;        /* when it did */
-    char rules[PARAM_TEXT_MAX]; /* its change-stream */
-    uint64_t rules_seen;        /* generation of the parameters at the last comparison, plus 1 */
-    bool rules_differ;          /* the warning has been logged */
-    bool gone;                  /* disconnected; sweep frees it after the current loop */
+    struct desired_members desired; /* its quorum-members; "": not reported */
+    uint64_t too_old;               /* the last snapshot that it must not share; 0: none */
+    bool declines;                  /* its priority is 0 */
+    unsigned reaches;               /* members, as it has reported for a handover: bits */
+    int64_t reported_ms;            /* when it did */
+    char rules[PARAM_TEXT_MAX];     /* its change-stream */
+    uint64_t rules_seen; /* generation of the parameters at the last comparison, plus 1 */
+    bool rules_differ;   /* the warning has been logged */
+    bool gone;           /* disconnected; sweep frees it after the current loop */
 };
 
 static void on_event(struct ev_loop *loop, ev_io *io, int events);
@@ -650,7 +650,7 @@ read_number_option(const struct resp_request *q, int i, const char *word, uint64
 
 /* REPLCONF kvstash-wish SINCE-MS priority NUMBER members TEXT. */
 static void
-handle_wish(struct downstream *f, const struct resp_request *q)
+handle_desired(struct downstream *f, const struct resp_request *q)
 {
     struct managed_successors checked;
     char error[PARAM_ERROR_MAX];
@@ -661,11 +661,11 @@ handle_wish(struct downstream *f, const struct resp_request *q)
         return;
     const struct resp_arg *text = &q->argv[6];
     f->declines = priority == 0;
-    if (text->len >= sizeof f->wish.text || !param_is_line(text->data, text->len) ||
+    if (text->len >= sizeof f->desired.text || !param_is_line(text->data, text->len) ||
         !managed_read_successors(text->data, text->len, &checked, error))
         return;
-    f->wish = (struct members_wish){.since_ms = (int64_t)since_ms};
-    memcpy(f->wish.text, text->data, text->len);
+    f->desired = (struct desired_members){.since_ms = (int64_t)since_ms};
+    memcpy(f->desired.text, text->data, text->len);
 }
 
 /* REPLCONF kvstash-node ID leaves 0|1|2. A node that has moved may still have its former link, which
@@ -738,7 +738,7 @@ static void
 handle_replconf(struct downstream *f, const struct resp_request *q)
 {
     uint64_t offset, synced, reaches;
-    handle_wish(f, q);
+    handle_desired(f, q);
     handle_rules(f, q);
     handle_node(f, q);
     handle_progress(f, q);
@@ -948,7 +948,7 @@ downstream_links(const struct replicator *r, struct replica_links *links)
                 .member = atomic_load(&f->sh->member),
                 .acked = atomic_load(&f->sh->acked),
                 .heard_ms = atomic_load(&f->sh->acked_ms),
-                .wish = &f->wish,
+                .desired = &f->desired,
                 .group_id = f->asked.group_id,
                 .reaches = f->reaches,
                 .reported_ms = f->reported_ms,

@@ -46,7 +46,7 @@ lease_renew(struct replicator *r)
     bool managed = managed_on(&r->engine);
     int64_t had = atomic_load(&v->lease_ns); /* read before the successors (managed.c) */
     struct replica_links links;
-    if (!votes_needs_lease(&r->engine) || atomic_load(&v->leads) == 0)
+    if (!votes_needs_lease(&r->engine) || atomic_load(&v->primary_token) == 0)
         return;
     downstream_links(r, &links);
     uint64_t offset = managed ? confirmed_by_all(r, &links)
@@ -71,7 +71,7 @@ lease_watch(struct replicator *r)
     if (!lacks && r->lease.told) {
         r->lease.told = false;
         atomic_store(&v->refuse, 0);
-        if (atomic_load(&v->leads) != 0) {
+        if (atomic_load(&v->primary_token) != 0) {
             votes_set_why(&r->engine, "");
             log_notice("this server is serving clients again");
         }

@@ -186,7 +186,7 @@ lost_writes_save(struct replicator *r, const struct history_list *copy, uint64_t
     const struct votes_sh *v = votes_shared(e->control);
     const uint64_t token = atomic_load(&v->data);
     const bool has_token = votes_needs_lease(e) && token != 0 && replica_has_data(r->sh);
-    const bool was_primary = has_token && atomic_load(&v->led) == token;
+    const bool was_primary = has_token && atomic_load(&v->last_primary_token) == token;
     if (continues_files(r, copy, was_primary))
         return LOST_NO_SNAPSHOT;
     if (has_token && from != UINT64_MAX)

@@ -67,7 +67,7 @@ apply_list(struct replicator *r)
     unsigned n = member_list_count(m->list.text);
     downstream_close_all(r, "the list of members or write-quorum has changed");
     list_change_find_self(v, &m->list);
-    if (atomic_load(&v->unlisted) && atomic_load(&v->leads) != 0)
+    if (atomic_load(&v->unlisted) && atomic_load(&v->primary_token) != 0)
         log_warning("this primary (%s:%u) is no longer in quorum-members, so each write needs one "
                     "more replica to acknowledge it; fail over to another server",
             v->own.host, v->own.port);
@@ -99,17 +99,17 @@ members_adopt(struct replicator *r, const struct member_list *list)
 
 /* True: quorum-members has changed since this process last read it. */
 static bool
-read_wish(struct replicator *r)
+read_desired(struct replicator *r)
 {
     static const struct member_list none;
-    struct members_wish *wish = &r->members.wish;
+    struct desired_members *desired = &r->members.desired;
     char text[PARAM_TEXT_MAX];
     config_read_text(&r->engine, PARAM_QUORUM_MEMBERS, text);
-    bool changed = strcmp(text, wish->text) != 0;
-    memcpy(wish->text, text, sizeof wish->text);
+    bool changed = strcmp(text, desired->text) != 0;
+    memcpy(desired->text, text, sizeof desired->text);
     const struct votes_store s = token_store_handle(r);
     if (text[0]) /* a file that cannot be read must not be replaced */
-        wish->since_ms = r->has_token ? list_change_note_wish(&s, text, clock_wall_ms()) : 0;
+        desired->since_ms = r->has_token ? list_change_note_desired(&s, text, clock_wall_ms()) : 0;
     else /* the server leaves its group: this is how the last one goes on alone */
         token_store_save_list(r, &none);
     return changed;
@@ -124,30 +124,30 @@ look_at_parameters(struct replicator *r)
     if (config == m->config)
         return;
     m->config = config; /* first, so that the next call sees a later change */
-    bool wishes = read_wish(r);
+    bool has_changed = read_desired(r);
     votes_list(&r->engine, &list);
     bool regroups = votes_group(&r->engine, list.text) != m->group;
     if (regroups)
         apply_list(r);
-    if ((wishes || regroups) && replica_role(r->sh).host[0])
-        upstream_reconnect(r->upstream); /* the new link sends the wish */
+    if ((has_changed || regroups) && replica_role(r->sh).host[0])
+        upstream_reconnect(r->upstream); /* the new link sends quorum-members */
 }
 
 void
 members_open(struct replicator *r)
 {
     struct votes_sh *v = votes_shared(r->engine.control);
-    if (atomic_load(&v->leads) == 0)
+    if (atomic_load(&v->primary_token) == 0)
         v->own = (struct replica_role){0}; /* it may have another address since its last start */
     r->members.config = atomic_load(&r->engine.control->config.generation) + 1;
-    read_wish(r);
+    read_desired(r);
     apply_list(r);
 }
 
 /* ---- the primary's steps --------------------------------------------------------------------- */
 
 static void
-log_wait(struct members *m, const char *missing, const char *wish)
+log_wait(struct members *m, const char *missing, const char *desired)
 {
     if (m->waits_ms == 0)
         m->waits_ms = clock_ms();
@@ -157,7 +157,7 @@ log_wait(struct members *m, const char *missing, const char *wish)
     if (missing[0])
         log_warning("the voting members will not change until %s replicates from this primary and "
                     "has caught up; the requested quorum-members are %s",
-            missing, wish);
+            missing, desired);
     else
         log_warning("cannot change the voting members: the list would be too long. Remove servers "
                     "from quorum-members before you add others");
@@ -171,7 +171,7 @@ members_watch(struct replicator *r)
     struct replica_links links;
     struct list_change change;
     look_at_parameters(r);
-    if (atomic_load(&v->leads) == 0 || !votes_on(&r->engine))
+    if (atomic_load(&v->primary_token) == 0 || !votes_on(&r->engine))
         return;
     downstream_links(r, &links);
     const struct replica_role own = v->own;
@@ -180,7 +180,7 @@ members_watch(struct replicator *r)
         .random = m->list.id ? 0 : rand_next(&(struct rand){0}),
         .list = &m->list,
         .since = m->since,
-        .wish = &m->wish,
+        .desired = &m->desired,
         .links = &links,
         .resolver = &(struct votes_resolver){is_alias, r}};
     switch (list_change_step(v, &f, &change)) {
@@ -191,7 +191,7 @@ members_watch(struct replicator *r)
     case LIST_CHANGE_REST:
         break;
     case LIST_CHANGE_WAIT:
-        log_wait(m, change.missing, change.wish);
+        log_wait(m, change.missing, change.desired);
         break;
     case LIST_CHANGE_ADOPT:
         v->own = change.own;

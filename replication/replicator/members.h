@@ -3,7 +3,7 @@
  *
  * topology/list_change.h decides. The primary sends its list in the handshake (primary_check.h), so
  * all replicas must reconnect when the list changes. Each replica sends its own quorum-members,
- * called its wish, over its link.
+ * its desired list, over its link.
  *
  * Process: replicator. Locks: CONFIG. Crash: kvstash.token gets a list before the region does, and
  * the next replicator reads it there.
@@ -18,12 +18,12 @@ struct replicator;
 
 struct members {
     uint64_t config; /* generation of the parameters that was seen last, plus 1; 0: none */
-    struct members_wish wish;
+    struct desired_members desired;
     struct member_list list; /* as votes_list returns it */
     uint64_t group;          /* votes_group of that list */
     uint64_t since;          /* the stream's offset when the list took effect */
-    int64_t waits_ms;        /* since when a primary's list differs from the newest wish; or 0 */
-    bool told;               /* the reason for that wait has been logged */
+    int64_t waits_ms; /* since when a primary's list differs from the newest quorum-members; or 0 */
+    bool told;        /* the reason for that wait has been logged */
 };
 
 /* After token_store_open. */

@@ -52,7 +52,7 @@ primary_check_refusal(struct primary_check *t, struct replicator *r)
     const struct votes_sh *v = votes_shared(r->engine.control);
     const struct promise_offer offer = {.token = t->token,
         .ancestry = t->ancestry,
-        .leads = t->whole != UINT64_MAX || failover_state(r->sh) == FAILOVER_REPLICATES,
+        .is_primary = t->whole != UINT64_MAX || failover_state(r->sh) == FAILOVER_REPLICATES,
         .serves = t->answers != 0,
         .named = t->list.named && t->whole != UINT64_MAX,
         .has_list = t->list.version.token != 0,
@@ -88,6 +88,6 @@ primary_check_take_list(const struct primary_check *t, struct replicator *r)
 {
     struct member_list list = t->list;
     const struct members *m = &r->members;
-    return !m->wish.text[0] || !elector_take_list(&list, t->token, &m->list, m->wish.text) ||
+    return !m->desired.text[0] || !elector_take_list(&list, t->token, &m->list, m->desired.text) ||
         members_adopt(r, &list);
 }

@@ -31,7 +31,7 @@ hands_over(struct replicator *r)
     struct replica_links links;
     downstream_links(r, &links);
     const struct resignation_facts f = {.now_ms = clock_ms(),
-        .leads = atomic_load(&v->leads) != 0,
+        .is_primary = atomic_load(&v->primary_token) != 0,
         .paused = failover_state(r->sh) == FAILOVER_WAITS,
         .awaits_primary = failover_state(r->sh) == FAILOVER_REPLICATES || votes_is_alone(&role),
         .quorum = persist_quorum(&r->engine),

@@ -120,12 +120,12 @@ become_replica(struct replicator *r, const struct replica_role *role)
 {
     struct upstream_sh *l = &r->sh->upstream;
     struct votes_sh *v = votes_shared(r->engine.control);
-    bool leads = atomic_load(&v->leads) != 0 ||
+    bool was_primary = atomic_load(&v->primary_token) != 0 ||
         /* a primary from before management */
         (managed_on(&r->engine) && !replica_role(r->sh).host[0]);
     if (shm_mode_role(r->engine.region) != SHM_FOLLOWS)
         atomic_store(&l->role_ms, clock_ms()); /* a cluster's clients wait from now on */
-    if (leads) { /* first of all, nobody may take it for the primary any more */
+    if (was_primary) { /* first of all, nobody may take it for the primary any more */
         atomic_store(&r->engine.control->alone, 1);
         /* A cluster redirects its clients to the new primary. Workers close those whose delayed
          * replies no replica will confirm (worker/hold.c). */
@@ -156,12 +156,12 @@ become_replica(struct replicator *r, const struct replica_role *role)
             atomic_store(&l->data, UPSTREAM_DATA_NONE);
         }
     }
-    atomic_store(&v->leads, 0); /* its final offset is known now */
+    atomic_store(&v->primary_token, 0); /* its final offset is known now */
     atomic_store(&v->forced_ns, 0);
     candidate_end(r->candidate);
     downstream_close_all(r, "this server is switching to another primary");
     atomic_store(&l->renames, 0);
-    if (!atomic_load(&v->closes) && leads) /* else paused clients must be closed first */
+    if (!atomic_load(&v->closes) && was_primary) /* else paused clients must be closed first */
         end_pause(r);
     SHM_POINT();
     replica_set_role(r->sh, role);
@@ -237,7 +237,7 @@ become_primary(struct replicator *r)
 {
     static const struct replica_role none;
     const struct votes_sh *v = votes_shared(r->engine.control);
-    if (managed_on(&r->engine) && atomic_load(&v->leads) != atomic_load(&v->promised))
+    if (managed_on(&r->engine) && atomic_load(&v->primary_token) != atomic_load(&v->promised))
         begin_lease(r); /* also if it is the primary already: its clients stay */
     if (replica_role(r->sh).host[0]) {
         candidate_end(r->candidate);
@@ -264,7 +264,7 @@ become_primary(struct replicator *r)
     shm_mode_set_role(r->engine.region, r->engine.slot, SHM_LEADS);
     if (votes_needs_lease(&r->engine))
         log_notice("this server is now the primary, with token %lu",
-            (unsigned long)atomic_load(&v->leads));
+            (unsigned long)atomic_load(&v->primary_token));
     else
         log_notice("this server is now the primary");
     return true;
@@ -324,8 +324,8 @@ role_step_down(struct replicator *r)
 static bool
 has_won(const struct votes_sh *v)
 {
-    uint64_t leads = atomic_load(&v->leads);
-    return leads != 0 && leads == atomic_load(&v->promised);
+    uint64_t primary_token = atomic_load(&v->primary_token);
+    return primary_token != 0 && primary_token == atomic_load(&v->promised);
 }
 
 /* The latest order: its number, the requested role, and the sentinel's token if a sentinel sent

@@ -192,13 +192,14 @@ void
 token_store_watch(struct replicator *r)
 {
     const struct votes_sh *v = votes_of(r);
-    uint64_t leads = atomic_load(&v->leads);
+    uint64_t primary_token = atomic_load(&v->primary_token);
     struct token_file f = stored(r);
     if (!token_store_is_durable(r)) {
         token_store_clear_end(r);
         return;
     }
-    if (!votes_on(&r->engine) || leads == 0 || atomic_load(&v->data) != leads || f.end.next != 0)
+    if (!votes_on(&r->engine) || primary_token == 0 || atomic_load(&v->data) != primary_token ||
+        f.end.next != 0)
         return;
     /* Read ticket and offset together: a server that starts with exactly these log records has the
      * stream up to this offset. It cannot resume there, as only the persister knows the database. */
@@ -238,7 +239,7 @@ forget_data(struct replicator *r)
     if (votes_needs_lease(&r->engine) || stored(r).data == 0 || stored(r).restored)
         return;
     struct token_file f = stored(r);
-    f.data = f.from = f.led = 0;
+    f.data = f.from = f.last_primary_token = 0;
     write_file(r, &f);
 }
 
@@ -427,8 +428,9 @@ end_management(struct replicator *r, const struct managed_order *by)
         return false;
     managed_unbind_etcd(&r->engine);
     awaited_forget(&r->engine);
-    atomic_store(&votes_of(r)->led, 0); /* its next group's last primary may have the same token */
-    atomic_store(&votes_of(r)->leads, 0);
+    atomic_store(&votes_of(r)->last_primary_token,
+        0); /* its next group's last primary may have the same token */
+    atomic_store(&votes_of(r)->primary_token, 0);
     atomic_store(&votes_of(r)->began, 0);
     log_notice("kvstash-sentinel no longer manages this server");
     return true;
@@ -456,7 +458,7 @@ obey_sentinel(struct replicator *r, struct order_sh *o)
         upstream_await_order(r->upstream);
     }
     /* A primary with this token got the order before its promotion, so this is a duplicate. */
-    if (stored && atomic_load(&votes_of(r)->leads) != by.token && !has_stepped_down(r))
+    if (stored && atomic_load(&votes_of(r)->primary_token) != by.token && !has_stepped_down(r))
         return false;
     order_answer(o, last.number, !stored);
     return true;
@@ -467,7 +469,7 @@ static void
 drop_backup_token(struct replicator *r)
 {
     if (!r->has_token || !r->token.restored || !votes_on(&r->engine) ||
-        atomic_load(&votes_of(r)->leads) != 0)
+        atomic_load(&votes_of(r)->primary_token) != 0)
         return;
     const struct votes_store s = token_store_handle(r);
     data_token_drop_backup(&s);
@@ -482,7 +484,7 @@ token_store_turn(struct replicator *r)
 {
     const struct votes_sh *v = votes_of(r);
     struct order_sh *o = order_of(r->engine.control, ORDER_HOLD);
-    uint64_t leads = atomic_load(&v->leads);
+    uint64_t primary_token = atomic_load(&v->primary_token);
     save_group_memory(r);
     drop_backup_token(r);
     bool ordered = order_is_open(o);
@@ -492,7 +494,7 @@ token_store_turn(struct replicator *r)
         (managed_on(&r->engine) && lease_state_expire(votes_of(r), clock_boot_ns()));
     if (!ordered && !ends)
         return false;
-    if (leads != 0 && !(upstream_settle(r->upstream) && role_step_down(r)))
+    if (primary_token != 0 && !(upstream_settle(r->upstream) && role_step_down(r)))
         return true;
     if (ordered) {
         struct order_last last = order_last(o);

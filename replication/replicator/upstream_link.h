@@ -48,7 +48,7 @@ struct upstream {
     struct sync_file file;
     struct upstream_copy copy; /* the IDs and offset of the snapshot in `file` */
     bool loads;                /* the persister is loading that snapshot */
-    int64_t told_priority;     /* last sent over this link (send_wish); -1: none yet */
+    int64_t told_priority;     /* last sent over this link (send_desired); -1: none yet */
     uint64_t rules_seen;       /* generation of the parameters at the last send_rules, plus 1 */
     int told_leaves; /* the last word of the last REPLCONF kvstash-node; -1: none was sent */
     bool told_rules; /* change-stream rules have been sent over this link */

@@ -77,20 +77,20 @@ offset_to_ack(struct upstream *l)
 /* Sends this server's quorum-members and priority to a primary that maintains a member list. The
  * priority shows whether this server could succeed it. */
 static void
-send_wish(struct upstream *l)
+send_desired(struct upstream *l)
 {
-    const struct members_wish *wish = &l->r->members.wish;
+    const struct desired_members *desired = &l->r->members.desired;
     int64_t priority = votes_priority(&l->r->engine);
     char since[24], number[24];
     if (l->copies || l->check.list.version.token == 0 || !votes_on(&l->r->engine) ||
         priority == l->told_priority)
         return;
     l->told_priority = priority;
-    snprintf(since, sizeof since, "%ld", (long)wish->since_ms);
+    snprintf(since, sizeof since, "%ld", (long)desired->since_ms);
     snprintf(number, sizeof number, "%ld", (long)priority);
     peer_request_add(&l->link.out,
         (const char *const[]){
-            "REPLCONF", "kvstash-wish", since, "priority", number, "members", wish->text, NULL});
+            "REPLCONF", "kvstash-wish", since, "priority", number, "members", desired->text, NULL});
 }
 
 /* Sends change-stream, so that the primary can warn if its own differs. The primary assumes no
@@ -142,7 +142,7 @@ upstream_stream_acknowledge(struct upstream *l)
     upstream_stream_check_fsync(l);
     snprintf(offset, sizeof offset, "%lu", counts ? (unsigned long)offset_to_ack(l) : 0);
     snprintf(synced, sizeof synced, "%lu", (unsigned long)l->synced.offset);
-    send_wish(l);
+    send_desired(l);
     send_rules(l);
     send_node_id(l);
     const char *fack = counts && l->synced.offset ? "FACK" : NULL;

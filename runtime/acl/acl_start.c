@@ -11,7 +11,7 @@
 /* All processes inherit these. After the fork only their reference counts change. */
 static struct acl_user **users;
 static unsigned count, room;
-static struct hashed by_name;
+static struct hash_table by_name;
 static struct acl_items edited;
 
 static bool
@@ -34,7 +34,7 @@ replace_user(struct acl_user *earlier, struct acl_user *u)
     unsigned at = 0;
     while (users[at] != earlier)
         at++;
-    hashed_remove(&by_name, &earlier->node);
+    hash_table_remove(&by_name, &earlier->node);
     acl_user_free(earlier);
     users[at] = u;
 }
@@ -85,7 +85,7 @@ acl_start_put(struct acl_user *u)
 void
 acl_start_clear(void)
 {
-    hashed_close(&by_name);
+    hash_table_close(&by_name);
     while (count > 0)
         acl_user_free(users[--count]);
     ensure_default();

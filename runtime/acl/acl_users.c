@@ -60,7 +60,7 @@ static void
 uncache_user(struct engine *e, struct acl_user *u)
 {
     if (u->listed)
-        hashed_remove(&e->users, &u->node);
+        hash_table_remove(&e->users, &u->node);
     u->listed = false;
 }
 
@@ -128,7 +128,7 @@ acl_users_drop(struct engine *e, struct acl_user *u)
 void
 acl_users_close(struct engine *e)
 {
-    hashed_close(&e->users);
+    hash_table_close(&e->users);
 }
 
 uint32_t

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/base/hashed.h"
+#include "lib/base/hash_table.h"
 #include "runtime/call/publish_share.h"
 #include "runtime/call/request.h"
 #include "shm/shm_mail.h"
@@ -149,10 +149,10 @@ struct session {
     const char *last_command;
     char peer[64], local[64]; /* "addr:port" or path:0 */
     int fd;
-    bool has_priority;        /* it may use a reserved place (worker/admission.h) */
-    char *parts;              /* the parts' bytes for it (part_session); NULL: none yet */
-    void *client;             /* the worker's own structure */
-    struct hashed_node by_id; /* clients_find */
+    bool has_priority;            /* it may use a reserved place (worker/admission.h) */
+    char *parts;                  /* the parts' bytes for it (part_session); NULL: none yet */
+    void *client;                 /* the worker's own structure */
+    struct hash_table_node by_id; /* clients_find */
     struct listening listens[SESSION_KINDS];
     /* the client that gets its invalidations (CLIENT TRACKING REDIRECT); 0: none */
     uint64_t redirect;

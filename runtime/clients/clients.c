@@ -161,7 +161,7 @@ clients_add(struct engine *e, struct session *s)
     const bool is_resumed = s->created_ms != 0; /* another worker has admitted and served it */
     struct client_sh *r = clients_have_room(e) || (is_resumed && add_record_span(e)) ? find_free(e)
                                                                                      : NULL;
-    if (!r || !hashed_add(&e->sessions, &s->by_id, s->id))
+    if (!r || !hash_table_add(&e->sessions, &s->by_id, s->id))
         return false;
     s->record = r;
     s->last_ms = clock_wall_ms();
@@ -185,7 +185,7 @@ clients_add(struct engine *e, struct session *s)
 void
 clients_remove(struct engine *e, struct session *s)
 {
-    hashed_remove(&e->sessions, &s->by_id);
+    hash_table_remove(&e->sessions, &s->by_id);
     begin_change(s->record);
     atomic_store_explicit(&s->record->id, 0, memory_order_relaxed);
     end_change(s->record);
@@ -194,8 +194,8 @@ clients_remove(struct engine *e, struct session *s)
 struct session *
 clients_find(const struct engine *e, uint64_t id)
 {
-    struct hashed_node *n = hashed_find(&e->sessions, id);
-    return n ? HASHED_OWNER(n, struct session, by_id) : NULL;
+    struct hash_table_node *n = hash_table_find(&e->sessions, id);
+    return n ? HASH_TABLE_OWNER(n, struct session, by_id) : NULL;
 }
 
 void

@@ -15,7 +15,7 @@
 
 #include "runtime/acl/acl_check.h"
 #include "lib/base/glob.h"
-#include "lib/base/hashed.h"
+#include "lib/base/hash_table.h"
 #include "lib/resp/resp_write.h"
 #include "runtime/connections/conn_mark.h"
 #include "runtime/server/control.h"
@@ -25,7 +25,7 @@
 #define MEND_STEPS 8 /* of a cron */
 
 struct topic {
-    struct hashed_node node;
+    struct hash_table_node node;
     enum channels_kind kind;
     uint32_t wanted;            /* clients, including pending changes */
     uint32_t told;              /* the count that the region has */
@@ -38,7 +38,7 @@ struct topic {
 };
 
 struct subscription {
-    struct hashed_node node;
+    struct hash_table_node node;
     struct topic *topic;
     struct session *session;
     struct subscription *prev, *next;         /* of the topic */
@@ -48,7 +48,7 @@ struct subscription {
 };
 
 struct subscriptions {
-    struct hashed topics, subscriptions;
+    struct hash_table topics, subscriptions;
     struct topic *changed;
     struct topic *first_pattern, *last_pattern;
     struct channels_place mended;
@@ -90,9 +90,9 @@ find_topic(const struct engine *e, enum channels_kind kind, const char *name, si
 {
     const struct subscriptions *all = e->subscriptions;
     uint64_t hash = shm_table_field_position(e->region, name, len) + kind;
-    for (struct hashed_node *n = all ? hashed_find(&all->topics, hash) : NULL; n;
-         n = hashed_again(n)) {
-        struct topic *t = HASHED_OWNER(n, struct topic, node);
+    for (struct hash_table_node *n = all ? hash_table_find(&all->topics, hash) : NULL; n;
+         n = hash_table_find_next(n)) {
+        struct topic *t = HASH_TABLE_OWNER(n, struct topic, node);
         if (t->kind == kind && t->len == len && memcmp(t->name, name, len) == 0)
             return t;
     }
@@ -108,9 +108,10 @@ hash_of(const struct topic *t, const struct session *s)
 static struct subscription *
 find_subscription(const struct engine *e, const struct topic *t, const struct session *s)
 {
-    const struct hashed *h = &e->subscriptions->subscriptions;
-    for (struct hashed_node *n = hashed_find(h, hash_of(t, s)); n; n = hashed_again(n)) {
-        struct subscription *it = HASHED_OWNER(n, struct subscription, node);
+    const struct hash_table *h = &e->subscriptions->subscriptions;
+    for (struct hash_table_node *n = hash_table_find(h, hash_of(t, s)); n;
+         n = hash_table_find_next(n)) {
+        struct subscription *it = HASH_TABLE_OWNER(n, struct subscription, node);
         if (it->topic == t && it->session == s)
             return it;
     }
@@ -129,7 +130,7 @@ make_topic(struct engine *e, enum channels_kind kind, const char *name, size_t l
     t->kind = kind;
     t->len = len;
     memcpy(t->name, name, len);
-    if (!hashed_add(
+    if (!hash_table_add(
             &all->topics, &t->node, shm_table_field_position(e->region, name, len) + kind)) {
         free(t);
         return NULL;
@@ -149,7 +150,7 @@ clean_topic(struct engine *e, struct topic *t)
     struct subscriptions *all = e->subscriptions;
     if (t->first || t->changed || t->wanted > 0 || t->told > 0)
         return;
-    hashed_remove(&all->topics, &t->node);
+    hash_table_remove(&all->topics, &t->node);
     if (t->kind == CHANNELS_PATTERNS) {
         *(t->prev ? &t->prev->next : &all->first_pattern) = t->next;
         *(t->next ? &t->next->prev : &all->last_pattern) = t->prev;
@@ -184,7 +185,7 @@ make_subscription(struct engine *e, struct topic *t, struct session *s)
         return NULL;
     it->topic = t;
     it->session = s;
-    if (hashed_add(&e->subscriptions->subscriptions, &it->node, hash_of(t, s)))
+    if (hash_table_add(&e->subscriptions->subscriptions, &it->node, hash_of(t, s)))
         return it;
     free(it);
     return NULL;
@@ -237,7 +238,7 @@ static void
 free_subscription(struct engine *e, struct subscription *it)
 {
     struct topic *t = it->topic;
-    hashed_remove(&e->subscriptions->subscriptions, &it->node);
+    hash_table_remove(&e->subscriptions->subscriptions, &it->node);
     free(it);
     clean_topic(e, t);
 }
@@ -444,10 +445,10 @@ struct dropping {
 };
 
 static void
-select_topic(void *arg, struct hashed_node *n)
+select_topic(void *arg, struct hash_table_node *n)
 {
     struct dropping *d = arg;
-    struct topic *t = HASHED_OWNER(n, struct topic, node);
+    struct topic *t = HASH_TABLE_OWNER(n, struct topic, node);
     if (t->kind == d->kind && t->first && d->fn(d->engine, t->name, t->len))
         buf_append(&d->topics, &t, sizeof t);
 }
@@ -481,7 +482,7 @@ subscriptions_drop(struct engine *e, enum channels_kind kind, subscriptions_name
     if (!e->subscriptions)
         return true;
     buf_init(&d.topics);
-    hashed_each(&e->subscriptions->topics, select_topic, &d);
+    hash_table_each(&e->subscriptions->topics, select_topic, &d);
     struct topic **topic = (struct topic **)(void *)buf_head(&d.topics);
     size_t n = buf_pending(&d.topics) / sizeof *topic;
     for (size_t i = 0; i < n; i++)
@@ -656,9 +657,9 @@ subscriptions_begin_resume(struct engine *e)
 }
 
 static void
-queue_if_count_differs(void *arg, struct hashed_node *n)
+queue_if_count_differs(void *arg, struct hash_table_node *n)
 {
-    struct topic *t = HASHED_OWNER(n, struct topic, node);
+    struct topic *t = HASH_TABLE_OWNER(n, struct topic, node);
     if (t->wanted != t->told)
         set_wanted(arg, t, t->wanted);
 }
@@ -669,7 +670,7 @@ subscriptions_end_resume(struct engine *e)
     if (!e->subscriptions)
         return;
     e->subscriptions->resumes = false;
-    hashed_each(&e->subscriptions->topics, queue_if_count_differs, e);
+    hash_table_each(&e->subscriptions->topics, queue_if_count_differs, e);
 }
 
 /* ---- regular work ---------------------------------------------------------------------------- */
@@ -697,7 +698,7 @@ subscriptions_cron(struct engine *e)
 }
 
 static void
-free_one(void *arg, struct hashed_node *n)
+free_one(void *arg, struct hash_table_node *n)
 {
     (void)arg;
     free(n);
@@ -711,10 +712,10 @@ subscriptions_close(struct engine *e)
     struct subscriptions *all = e->subscriptions;
     if (!all)
         return;
-    hashed_each(&all->topics, free_one, NULL);
-    hashed_each(&all->subscriptions, free_one, NULL);
-    hashed_close(&all->topics);
-    hashed_close(&all->subscriptions);
+    hash_table_each(&all->topics, free_one, NULL);
+    hash_table_each(&all->subscriptions, free_one, NULL);
+    hash_table_close(&all->topics);
+    hash_table_close(&all->subscriptions);
     free(all);
     e->subscriptions = NULL;
 }

@@ -174,9 +174,9 @@ tracking_mail_is_done(struct engine *e)
 /* ---- everything ------------------------------------------------------------------------------ */
 
 static void
-push_all(void *arg, struct hashed_node *n)
+push_all(void *arg, struct hash_table_node *n)
 {
-    struct session *s = HASHED_OWNER(n, struct session, by_id);
+    struct session *s = HASH_TABLE_OWNER(n, struct session, by_id);
     if (s->flags & SESSION_TRACKING)
         tracking_push(arg, s, "", 0);
 }
@@ -187,7 +187,7 @@ tracking_forget_all(struct engine *e)
     if (!e->tracking)
         return;
     cached_forget_all(e);
-    hashed_each(&e->sessions, push_all, e);
+    hash_table_each(&e->sessions, push_all, e);
     publish_counts(e);
 }
 
@@ -334,10 +334,10 @@ tracking_limit(struct engine *e)
 {
     if (!e->tracking || !is_over_limit(e))
         return;
-    const struct hashed *keys = &e->cached->keys;
+    const struct hash_table *keys = &e->cached->keys;
     for (unsigned i = 0; i < EVICT_STEP && keys->count > 0 && is_over_limit(e); i++) {
-        struct hashed_node *n = hashed_random(keys, rand_next(&e->exec.random));
-        struct cached_key *k = HASHED_OWNER(n, struct cached_key, node);
+        struct hash_table_node *n = hash_table_random(keys, rand_next(&e->exec.random));
+        struct cached_key *k = HASH_TABLE_OWNER(n, struct cached_key, node);
         cached_settle(e, k, UINT64_MAX);
         invalidate_key(e, k, NULL);
     }

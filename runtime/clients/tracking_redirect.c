@@ -74,15 +74,15 @@ tracking_redirect_forget(struct engine *e, struct session *s)
 }
 
 static void
-push_all(void *arg, struct hashed_node *n)
+push_all(void *arg, struct hash_table_node *n)
 {
-    tracking_redirect_forget(arg, HASHED_OWNER(n, struct session, by_id));
+    tracking_redirect_forget(arg, HASH_TABLE_OWNER(n, struct session, by_id));
 }
 
 void
 tracking_redirect_forget_all(struct engine *e)
 {
-    hashed_each(&e->sessions, push_all, e);
+    hash_table_each(&e->sessions, push_all, e);
 }
 
 /* ---- on the origin's ------------------------------------------------------------------------- */
@@ -212,10 +212,10 @@ notify_orphaned_targets(struct engine *e)
 /* A message to forward was lost for lack of memory. This closes each client that it may concern, so
  * that the client notices. */
 static void
-close_if_redirecting(void *arg, struct hashed_node *n)
+close_if_redirecting(void *arg, struct hash_table_node *n)
 {
     struct engine *e = arg;
-    struct session *s = HASHED_OWNER(n, struct session, by_id);
+    struct session *s = HASH_TABLE_OWNER(n, struct session, by_id);
     if (!(s->flags & SESSION_TRACKING) || s->redirect == 0)
         return;
     s->flags |= SESSION_CLOSE_NOW;
@@ -233,7 +233,7 @@ tracking_redirect_flush(struct engine *e)
     }
     if (b && buf_failed(b)) {
         buf_clear(b, 0);
-        hashed_each(&e->sessions, close_if_redirecting, e);
+        hash_table_each(&e->sessions, close_if_redirecting, e);
     }
     while (b && buf_pending(b) > 0) {
         struct buf now = *b; /* handling a message may queue more */

@@ -22,7 +22,7 @@
 #include "lib/base/subnets.h"
 #include "lib/format/aof_manifest.h"
 #include "runtime/config/redis_version.h"
-#include "lib/web/place.h"
+#include "lib/web/listen_address.h"
 #include "runtime/config/database_ttl.h"
 
 #define WORD_MAX 128 /* of a number as text */
@@ -329,7 +329,7 @@ param_check_group(int argc, const struct param_arg *argv, struct param_value *v)
                 : "a group name must be at most 100 letters, digits, '.', '_' and '-'";
 }
 
-_Static_assert(PLACE_MAX == PARAM_TEXT_MAX, "a place fits into a parameter");
+_Static_assert(LISTEN_ADDRESS_MAX == PARAM_TEXT_MAX, "a place fits into a parameter");
 
 const char *
 param_check_listen(int argc, const struct param_arg *argv, struct param_value *v)
@@ -338,7 +338,7 @@ param_check_listen(int argc, const struct param_arg *argv, struct param_value *v
     (void)argc;
     if (argv[0].len == 0)
         return NULL;
-    const char *wrong = place_read(argv[0].data, argv[0].len, text);
+    const char *wrong = listen_address_read(argv[0].data, argv[0].len, text);
     return wrong ? wrong : put(v, text, strlen(text));
 }
 

@@ -41,9 +41,9 @@ hash_of(const char *name, size_t len)
 struct function *
 function_set_find(const struct function_set *set, const char *name, size_t len)
 {
-    struct hashed_node *n = hashed_find(&set->functions, hash_of(name, len));
-    for (; n; n = hashed_again(n)) {
-        struct function *f = HASHED_OWNER(n, struct function, node);
+    struct hash_table_node *n = hash_table_find(&set->functions, hash_of(name, len));
+    for (; n; n = hash_table_find_next(n)) {
+        struct function *f = HASH_TABLE_OWNER(n, struct function, node);
         if (strncasecmp(f->name, name, len) == 0 && f->name[len] == '\0')
             return f;
     }
@@ -53,9 +53,9 @@ function_set_find(const struct function_set *set, const char *name, size_t len)
 struct function_library *
 function_set_library(const struct function_set *set, const char *name, size_t len)
 {
-    struct hashed_node *n = hashed_find(&set->names, hash_of(name, len));
-    for (; n; n = hashed_again(n)) {
-        struct function_library *l = HASHED_OWNER(n, struct function_library, by_name);
+    struct hash_table_node *n = hash_table_find(&set->names, hash_of(name, len));
+    for (; n; n = hash_table_find_next(n)) {
+        struct function_library *l = HASH_TABLE_OWNER(n, struct function_library, by_name);
         if (strncmp(l->name, name, len) == 0 && l->name[len] == '\0')
             return l;
     }
@@ -65,9 +65,9 @@ function_set_library(const struct function_set *set, const char *name, size_t le
 struct function_library *
 function_set_text(const struct function_set *set, const char *code, size_t len)
 {
-    struct hashed_node *n = hashed_find(&set->texts, XXH3_64bits(code, len));
-    for (; n; n = hashed_again(n)) {
-        struct function_library *l = HASHED_OWNER(n, struct function_library, by_text);
+    struct hash_table_node *n = hash_table_find(&set->texts, XXH3_64bits(code, len));
+    for (; n; n = hash_table_find_next(n)) {
+        struct function_library *l = HASH_TABLE_OWNER(n, struct function_library, by_text);
         if (l->len == len && memcmp(l->code, code, len) == 0)
             return l;
     }
@@ -110,10 +110,10 @@ unlink_library(struct function_set *set, struct function_library *l)
     *(l->prev ? &l->prev->next : &set->first) = l->next;
     if (l->next)
         l->next->prev = l->prev;
-    hashed_remove(&set->names, &l->by_name);
-    hashed_remove(&set->texts, &l->by_text);
+    hash_table_remove(&set->names, &l->by_name);
+    hash_table_remove(&set->texts, &l->by_text);
     for (struct function *f = l->first; f; f = f->next)
-        hashed_remove(&set->functions, &f->node);
+        hash_table_remove(&set->functions, &f->node);
 }
 
 /* False: no memory, and the set is as it was. */
@@ -121,17 +121,18 @@ static bool
 link_library(struct function_set *set, struct function_library *l)
 {
     struct function *f = l->first;
-    bool named = hashed_add(&set->names, &l->by_name, hash_of(l->name, strlen(l->name)));
-    bool noted = named && hashed_add(&set->texts, &l->by_text, XXH3_64bits(l->code, l->len));
-    while (noted && f && hashed_add(&set->functions, &f->node, hash_of(f->name, strlen(f->name))))
+    bool named = hash_table_add(&set->names, &l->by_name, hash_of(l->name, strlen(l->name)));
+    bool noted = named && hash_table_add(&set->texts, &l->by_text, XXH3_64bits(l->code, l->len));
+    while (
+        noted && f && hash_table_add(&set->functions, &f->node, hash_of(f->name, strlen(f->name))))
         f = f->next;
     if (!noted || f) {
         for (struct function *g = l->first; noted && g != f; g = g->next)
-            hashed_remove(&set->functions, &g->node);
+            hash_table_remove(&set->functions, &g->node);
         if (noted)
-            hashed_remove(&set->texts, &l->by_text);
+            hash_table_remove(&set->texts, &l->by_text);
         if (named)
-            hashed_remove(&set->names, &l->by_name);
+            hash_table_remove(&set->names, &l->by_name);
         return false;
     }
     l->prev = NULL;
@@ -195,9 +196,9 @@ function_set_clear(struct function_set *set)
 {
     while (set->first)
         function_set_remove(set, set->first);
-    hashed_close(&set->names);
-    hashed_close(&set->texts);
-    hashed_close(&set->functions);
+    hash_table_close(&set->names);
+    hash_table_close(&set->texts);
+    hash_table_close(&set->functions);
     *set = (struct function_set){0};
 }
 
@@ -251,13 +252,14 @@ function_loading_add(struct function_loading *job, const char *name, size_t len,
     struct function_library *l = job->library;
     uint64_t hash = hash_of(name, len);
     *wrong = is_name(name, len) ? NULL : NAME_RULE;
-    for (struct hashed_node *n = hashed_find(&job->names, hash); n; n = hashed_again(n))
-        if (!*wrong && strcmp(HASHED_OWNER(n, struct function, node)->name, name) == 0)
+    for (struct hash_table_node *n = hash_table_find(&job->names, hash); n;
+         n = hash_table_find_next(n))
+        if (!*wrong && strcmp(HASH_TABLE_OWNER(n, struct function, node)->name, name) == 0)
             *wrong = "Function already exists in the library";
     if (*wrong)
         return NULL;
     struct function *f = calloc(1, sizeof *f + len + 1);
-    if (!f || !hashed_add(&job->names, &f->node, hash)) {
+    if (!f || !hash_table_add(&job->names, &f->node, hash)) {
         free(f);
         *wrong = NO_MEMORY;
         return NULL;
@@ -372,7 +374,7 @@ run_text(struct function_loading *job, int function)
     vm->stopped = false;
     vm->owner->loading = outer;
     vm->ops->forget(vm, function);
-    hashed_close(&job->names); /* the functions are the library's */
+    hash_table_close(&job->names); /* the functions are the library's */
 }
 
 /* Finds out which functions the library has. False: *job->error. */

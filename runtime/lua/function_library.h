@@ -15,12 +15,12 @@
 #define KVSTASH_LUA_FUNCTION_LIBRARY_H
 
 #include "lib/base/buf.h"
-#include "lib/base/hashed.h"
+#include "lib/base/hash_table.h"
 #include "runtime/lua/script_engine.h"
 
 struct function {
-    struct hashed_node node; /* in the set */
-    struct function *next;   /* of its library, in the order in which they were registered */
+    struct hash_table_node node; /* in the set */
+    struct function *next;       /* of its library, in the order in which they were registered */
     struct function_library *library;
     char *description; /* NULL: none */
     size_t description_len;
@@ -32,8 +32,8 @@ struct function {
 #define FUNCTION_NONE (-1) /* instead of a `ref` */
 
 struct function_library {
-    struct hashed_node by_name, by_text;  /* in the set */
-    struct function_library *next, *prev; /* in the set */
+    struct hash_table_node by_name, by_text; /* in the set */
+    struct function_library *next, *prev;    /* in the set */
     struct function *first, *last;
     struct script_vm *vm; /* where it was compiled */
     uint64_t seen;        /* function_engine.c's */
@@ -48,8 +48,8 @@ struct function_count {
 
 struct function_set { /* all zero: empty */
     struct function_library *first;
-    struct hashed names, texts; /* of libraries */
-    struct hashed functions;
+    struct hash_table names, texts; /* of libraries */
+    struct hash_table functions;
     struct function_count counts[SCRIPT_VERSIONS];
     bool sorted;
 };
@@ -87,7 +87,7 @@ bool function_set_may_join(const struct function_set *set, const struct function
 struct function_loading {
     const struct shm_region *region;
     struct function_library *library;
-    struct hashed names; /* of its functions, until it joins a set */
+    struct hash_table names; /* of its functions, until it joins a set */
     struct buf *error;
     int64_t until_ns; /* 0: as long as it takes */
 };

@@ -114,19 +114,19 @@ script_engine_bytes(const struct script_engine *s)
 }
 
 static void
-forget_compiled(void *arg, struct hashed_node *n)
+forget_compiled(void *arg, struct hash_table_node *n)
 {
     struct script_engine *s = arg;
-    struct script_compiled *it = HASHED_OWNER(n, struct script_compiled, node);
+    struct script_compiled *it = HASH_TABLE_OWNER(n, struct script_compiled, node);
     it->vm->ops->forget(it->vm, it->function);
-    hashed_remove(&s->compiled, n);
+    hash_table_remove(&s->compiled, n);
     free(it);
 }
 
 static void
 forget_all_compiled(struct script_engine *s)
 {
-    hashed_each(&s->compiled, forget_compiled, s);
+    hash_table_each(&s->compiled, forget_compiled, s);
 }
 
 void
@@ -134,8 +134,8 @@ script_engine_end(struct script_engine *s)
 {
     bool many = false;
     forget_all_compiled(s);
-    hashed_close(&s->compiled);
-    s->compiled = (struct hashed){0};
+    hash_table_close(&s->compiled);
+    s->compiled = (struct hash_table){0};
     for (unsigned i = 0; i < SCRIPT_VERSIONS; i++) {
         struct script_vm *vm = s->vm[i];
         if (!vm)
@@ -329,9 +329,9 @@ hash_of(const char sha[SCRIPT_SHA])
 static struct script_compiled *
 find_compiled(const struct script_engine *s, const char sha[SCRIPT_SHA])
 {
-    struct hashed_node *n = hashed_find(&s->compiled, hash_of(sha));
-    for (; n; n = hashed_again(n)) {
-        struct script_compiled *it = HASHED_OWNER(n, struct script_compiled, node);
+    struct hash_table_node *n = hash_table_find(&s->compiled, hash_of(sha));
+    for (; n; n = hash_table_find_next(n)) {
+        struct script_compiled *it = HASH_TABLE_OWNER(n, struct script_compiled, node);
         if (memcmp(it->sha, sha, SCRIPT_SHA) == 0)
             return it;
     }
@@ -391,7 +391,7 @@ remember_compiled(struct cmd *c, struct script_engine *s, const char sha[SCRIPT_
     if (it) {
         *it = (struct script_compiled){.flags = flags, .vm = vm, .function = function};
         memcpy(it->sha, sha, SCRIPT_SHA);
-        if (hashed_add(&s->compiled, &it->node, hash_of(sha)))
+        if (hash_table_add(&s->compiled, &it->node, hash_of(sha)))
             return it;
     }
     free(it);

@@ -14,7 +14,7 @@
 #define KVSTASH_LUA_SCRIPT_ENGINE_H
 
 #include "lib/base/buf.h"
-#include "lib/base/hashed.h"
+#include "lib/base/hash_table.h"
 #include "runtime/call/cmd.h"
 #include "runtime/lua/script_calls.h"
 #include "runtime/lua/script_ops.h"
@@ -41,7 +41,7 @@ struct function_loading;
 
 /* A text's function. */
 struct script_compiled {
-    struct hashed_node node;
+    struct hash_table_node node;
     char sha[SCRIPT_SHA];
     uint32_t flags;
     struct script_vm *vm;
@@ -57,7 +57,7 @@ struct script_engine {
     bool functions;                   /* it is for libraries of functions, which see less */
     size_t bytes_max;                 /* of each VM */
     uint64_t generation;              /* of the store, whose texts were compiled */
-    struct hashed compiled;           /* struct script_compiled by the SHA1 of their texts */
+    struct hash_table compiled;       /* struct script_compiled by the SHA1 of their texts */
     struct script_shas shas;          /* of the last texts */
     struct script_run *run;           /* the script that runs now (script_run.c) */
     struct function_loading *loading; /* the library that is loaded now (function_library.c) */

@@ -128,8 +128,8 @@ void
 admin_log_cron(struct engine *e)
 {
     int64_t now = clock_wall_ms();
-    uint64_t rest = log_quota_rest(&e->admin.quota, PERIOD_MS, now);
-    uint64_t kills = log_quota_rest(&e->admin.kills, PERIOD_MS, now);
+    uint64_t rest = log_quota_take_suppressed(&e->admin.quota, PERIOD_MS, now);
+    uint64_t kills = log_quota_take_suppressed(&e->admin.kills, PERIOD_MS, now);
     if (rest > 0)
         log_notice("%lu more admin commands within a second", (unsigned long)rest);
     if (kills > 0)

@@ -53,7 +53,7 @@ put_quoted(char *to, const char *word, size_t n)
 {
     *to++ = '"';
     while (n > 0) {
-        size_t good = text_first_wrong(word, n);
+        size_t good = text_first_invalid(word, n);
         for (size_t i = 0; i < good; i++)
             to = word[i] & 0x80 ? (*to = word[i], to + 1) : put_byte(to, word[i]);
         if (good < n)

@@ -13,7 +13,7 @@
  * never change.
  *
  * The persister dozes only while the append-only file lacks nothing, and the kernel reports changes
- * of the snapshot file to it (persist/seen_watch.h).
+ * of the snapshot file to it (persist/dbfile_watch.h).
  *
  * Process: any. Locks: none. Crash: if a process dies before it has set that timer, the others
  * wake up to DOZE_MS later.

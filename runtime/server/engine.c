@@ -54,7 +54,7 @@ void
 engine_close(struct engine *e)
 {
     parts_close(e);
-    hashed_close(&e->sessions);
+    hash_table_close(&e->sessions);
     buf_destroy(&e->late);
     buf_destroy(&e->called);
     buf_destroy(&e->event_channel);

@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 #include "lib/base/buf.h"
-#include "lib/base/hashed.h"
+#include "lib/base/hash_table.h"
 #include "lib/base/log/log_quota.h"
 #include "runtime/server/exec_state.h"
 #include "shm/shm_mail.h"
@@ -93,8 +93,8 @@ struct engine {
     struct subscriptions *subscriptions;
     struct cached *cached;         /* private to cached.c; NULL: no client ever tracked */
     struct tracking *tracking;     /* private to tracking.c; NULL: no client ever tracked */
-    struct hashed sessions;        /* clients.c's: by id */
-    struct hashed users;           /* acl_users.c's: those that sessions are logged in as */
+    struct hash_table sessions;    /* clients.c's: by id */
+    struct hash_table users;       /* acl_users.c's: those that sessions are logged in as */
     struct shm_mail_router router; /* publish.c's: routes messages to processes */
     struct script_engine *scripts; /* script_engine.c's; NULL: none ran yet */
     struct functions *functions;   /* function_engine.c's; NULL: none was asked for yet */

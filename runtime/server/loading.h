@@ -1,7 +1,7 @@
 /* loading.h - a load of the whole data: what is loaded, how far it is, what went wrong. Words of the control page.
  *
  * At a start the master describes the load and has loader processes started (persist/loader_main.h); DEBUG RELOAD and LOADAOF are
- * checked and loaded by the persister, and a full sync by the persister and loaders (persist/load_team.h).
+ * checked and loaded by the persister, and a full sync by the persister and loaders (persist/load_parallel.h).
  * While a load runs the region's gate is closed (shm/tx/shm_gate.h). Commands are answered -LOADING, as Redis
  * does, except by rows that carry CMD_LOADING; a load that has just begun, other than at a start, is waited for instead, because
  * it mostly ends within milliseconds. SCRIPT KILL and FUNCTION KILL never wait: the load may be

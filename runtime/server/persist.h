@@ -49,7 +49,7 @@ struct persist_known_sh {
     _Atomic uint64_t floor;  /* no later save has a lower ticket */
 };
 
-/* The files that the server has seen in its directory (persist/seen.h). The master fills this in at a start, and from then on only the
+/* The files that the server has seen in its directory (persist/dbfile_seen.h). The master fills this in at a start, and from then on only the
  * persister writes it, except for wrote_ms. Files are given by the fingerprints of their content, 0 for none; times are of the wall clock.
  * The layout lasts through upgrades. */
 struct persist_seen_sh {
@@ -162,7 +162,7 @@ struct persist_sh {
     char trouble[PERSIST_TROUBLE_MAX];     /* S: why the last of them did; a text whenever it is read */
     _Atomic uint64_t log_changes;          /* S: while the log is off: control_changes() when it held everything */
     _Atomic uint64_t log_ticket;           /* S, at first the master's: while the log is off: its last ticket, if the data contain all of it; else 0 */
-    _Atomic uint64_t aof_kept_size;        /* S: bytes of the logs that were moved aside (persist/aof_aside.c) */
+    _Atomic uint64_t aof_kept_size;        /* S: bytes of the logs that were moved aside (persist/aof_unloaded.c) */
     _Atomic uint64_t filed_ticket;         /* S: the last one that the file shows; the place also counts records for replicas alone. 0: not known */
     _Atomic uint32_t sync_is_open;         /* S: 1: a sync for a rewrite, a takeover or the end has begun, and has not succeeded yet */
     struct persist_received_sh received;

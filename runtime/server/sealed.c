@@ -25,7 +25,7 @@ void
 sealed_look(void)
 {
     char call[SEAL_NAME_MAX];
-    while (seal_look(call))
+    while (seal_next_refused(call))
         log_warning("seal-workers blocked the system call %s in this process; please report this "
                     "if something does not work",
             call);

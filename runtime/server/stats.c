@@ -216,7 +216,7 @@ stats_error(struct engine *e, const char *text, size_t n, bool of_script)
     const char *blank = memchr(text, ' ', n < STATS_CODE_MAX - 1 ? n : STATS_CODE_MAX - 1);
     size_t len = blank ? (size_t)(blank - text) : 0;
     static const char capitals[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ_-";
-    if (len == 0 || (of_script ? text_first_wrong(text, len) : strspn(text, capitals)) < len) {
+    if (len == 0 || (of_script ? text_first_invalid(text, len) : strspn(text, capitals)) < len) {
         text = "ERR";
         len = strlen(text);
     }

@@ -36,9 +36,9 @@ hash_of(const struct engine *e, const char *key, size_t len)
 struct cached_key *
 cached_find(const struct engine *e, const char *key, size_t len)
 {
-    struct hashed_node *n = hashed_find(&e->cached->keys, hash_of(e, key, len));
-    for (; n; n = hashed_again(n)) {
-        struct cached_key *k = HASHED_OWNER(n, struct cached_key, node);
+    struct hash_table_node *n = hash_table_find(&e->cached->keys, hash_of(e, key, len));
+    for (; n; n = hash_table_find_next(n)) {
+        struct cached_key *k = HASH_TABLE_OWNER(n, struct cached_key, node);
         if (k->len == len && memcmp(k->key, key, len) == 0)
             return k;
     }
@@ -53,7 +53,7 @@ add_cached_key(struct engine *e, const char *key, size_t len)
         return NULL;
     k->len = len;
     memcpy(k->key, key, len);
-    if (!hashed_add(&e->cached->keys, &k->node, hash_of(e, key, len))) {
+    if (!hash_table_add(&e->cached->keys, &k->node, hash_of(e, key, len))) {
         free(k);
         return NULL;
     }
@@ -234,19 +234,19 @@ cached_told(struct engine *e, struct cached_key *k, uint32_t kept)
     k->n = kept;
     if (k->late || kept > 0)
         return;
-    hashed_remove(&e->cached->keys, &k->node);
+    hash_table_remove(&e->cached->keys, &k->node);
     free_key(e, k);
 }
 
 void
 cached_free_forgotten(struct engine *e, size_t most)
 {
-    struct hashed *h = &e->cached->forgotten;
-    struct hashed_node *n;
-    while (most-- > 0 && (n = hashed_take(h)))
-        free_key(e, HASHED_OWNER(n, struct cached_key, node));
+    struct hash_table *h = &e->cached->forgotten;
+    struct hash_table_node *n;
+    while (most-- > 0 && (n = hash_table_take(h)))
+        free_key(e, HASH_TABLE_OWNER(n, struct cached_key, node));
     if (h->count == 0)
-        hashed_close(h);
+        hash_table_close(h);
 }
 
 void
@@ -255,7 +255,7 @@ cached_forget_all(struct engine *e)
     struct cached *t = e->cached;
     cached_free_forgotten(e, SIZE_MAX);
     t->forgotten = t->keys;
-    t->keys = (struct hashed){0};
+    t->keys = (struct hash_table){0};
     t->items = 0;
 }
 

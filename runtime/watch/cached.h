@@ -16,12 +16,12 @@
 #ifndef KVSTASH_EXEC_CACHED_H
 #define KVSTASH_EXEC_CACHED_H
 
-#include "lib/base/hashed.h"
+#include "lib/base/hash_table.h"
 #include "runtime/call/cmd.h"
 
 struct cached_late;
 struct cached_key {
-    struct hashed_node node;
+    struct hash_table_node node;
     struct cached_late *late; /* late reads, the newest first */
     uint64_t *id;             /* of clients, ascending */
     uint32_t n, nlate, room;  /* `room` also counts the late reads */
@@ -30,12 +30,12 @@ struct cached_key {
 };
 
 struct cached {
-    struct hashed keys;      /* struct cached_key */
-    struct hashed forgotten; /* keys that are being freed */
-    uint64_t items;          /* ids in all */
-    uint64_t changes;        /* number of the last change by a client of this worker */
-    uint64_t heard;          /* number of the last one whose message has arrived */
-    uint8_t *known;          /* keys of each row (interest.h) that are in one of both tables */
+    struct hash_table keys;      /* struct cached_key */
+    struct hash_table forgotten; /* keys that are being freed */
+    uint64_t items;              /* ids in all */
+    uint64_t changes;            /* number of the last change by a client of this worker */
+    uint64_t heard;              /* number of the last one whose message has arrived */
+    uint8_t *known;              /* keys of each row (interest.h) that are in one of both tables */
 };
 
 /* Makes e->cached, if it is not there. False: no private memory. */

@@ -9,7 +9,7 @@
 #define FIRST_WAITS 4u
 
 struct ready_entry {
-    struct hashed_node node;
+    struct hash_table_node node;
     struct ready_key key;
     struct ready_entry *next, *next_ungrouped;
     const struct shm_observer_sh *grouped; /* the last observer that was grouped */
@@ -31,8 +31,9 @@ find_or_add_key(struct ready *r, const struct ready_key *key)
 {
     const uint64_t hash = ready_hash(key->position, key->db);
     struct ready_entry *entry;
-    for (struct hashed_node *n = hashed_find(&r->keys, hash); n; n = hashed_again(n)) {
-        entry = HASHED_OWNER(n, struct ready_entry, node);
+    for (struct hash_table_node *n = hash_table_find(&r->keys, hash); n;
+         n = hash_table_find_next(n)) {
+        entry = HASH_TABLE_OWNER(n, struct ready_entry, node);
         if (entry->key.position == key->position && entry->key.db == key->db &&
             entry->key.wait == key->wait)
             return entry;
@@ -41,7 +42,7 @@ find_or_add_key(struct ready *r, const struct ready_key *key)
     if (!entry)
         return NULL;
     *entry = (struct ready_entry){.key = *key, .next_ungrouped = r->ungrouped};
-    if (!hashed_add(&r->keys, &entry->node, hash)) {
+    if (!hash_table_add(&r->keys, &entry->node, hash)) {
         free(entry);
         return NULL;
     }
@@ -81,9 +82,9 @@ ready_next(struct ready *r)
 static struct ready_client *
 find_client(const struct ready *r, const struct shm_observer_sh *o)
 {
-    struct hashed_node *n = hashed_find(&r->clients, ready_hash(o->id, o->slot));
-    for (; n; n = hashed_again(n)) {
-        struct ready_client *client = HASHED_OWNER(n, struct ready_client, node);
+    struct hash_table_node *n = hash_table_find(&r->clients, ready_hash(o->id, o->slot));
+    for (; n; n = hash_table_find_next(n)) {
+        struct ready_client *client = HASH_TABLE_OWNER(n, struct ready_client, node);
         const struct shm_observer_sh *p = client->wait[0];
         if (p->id == o->id && p->slot == o->slot && p->generation == o->generation)
             return client;
@@ -123,7 +124,7 @@ add_wait(struct ready *r, const struct shm_observer_sh *o)
         return append_wait(client, o);
     client = calloc(1, sizeof *client);
     if (client && append_wait(client, o) &&
-        hashed_add(&r->clients, &client->node, ready_hash(o->id, o->slot)))
+        hash_table_add(&r->clients, &client->node, ready_hash(o->id, o->slot)))
         return true;
     free_client(client);
     return false;
@@ -197,12 +198,12 @@ ready_client_of(struct ready *r, const struct shm_region *region, const struct s
 void
 ready_close(struct ready *r)
 {
-    struct hashed_node *n;
-    while ((n = hashed_take(&r->keys)))
-        free(HASHED_OWNER(n, struct ready_entry, node));
-    while ((n = hashed_take(&r->clients)))
-        free_client(HASHED_OWNER(n, struct ready_client, node));
-    hashed_close(&r->keys);
-    hashed_close(&r->clients);
+    struct hash_table_node *n;
+    while ((n = hash_table_take(&r->keys)))
+        free(HASH_TABLE_OWNER(n, struct ready_entry, node));
+    while ((n = hash_table_take(&r->clients)))
+        free_client(HASH_TABLE_OWNER(n, struct ready_client, node));
+    hash_table_close(&r->keys);
+    hash_table_close(&r->clients);
     *r = (struct ready){0};
 }

@@ -11,7 +11,7 @@
 #ifndef KVSTASH_WATCH_READY_H
 #define KVSTASH_WATCH_READY_H
 
-#include "lib/base/hashed.h"
+#include "lib/base/hash_table.h"
 #include "shm/index/shm_observe.h"
 
 struct ready_key {
@@ -21,7 +21,7 @@ struct ready_key {
 };
 
 struct ready_client {
-    struct hashed_node node;
+    struct hash_table_node node;
     /* Its observers at the keys, in the order in which its command names them. One that the
      * transaction has removed stays readable until the commit. */
     const struct shm_observer_sh **wait;
@@ -31,7 +31,7 @@ struct ready_client {
 };
 
 struct ready { /* all zero: empty */
-    struct hashed keys, clients;
+    struct hash_table keys, clients;
     struct ready_entry *first, *last, *current; /* the queue, and the key taken from it last */
     struct ready_entry *ungrouped; /* keys with observers that are not in `clients` yet */
     int64_t grouped_ns;            /* `clients` has all waits that began before this time */

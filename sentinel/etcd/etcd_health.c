@@ -66,7 +66,7 @@ answered(void *arg, long status, const json_t *answer, const char *why)
     if (m) {
         m->known = true;
         m->up = status == 200 && (q->is_ping || (raft_leader && strcmp(raft_leader, "0") != 0));
-        m->leads = m->up && own && raft_leader && strcmp(raft_leader, own) == 0;
+        m->is_raft_leader = m->up && own && raft_leader && strcmp(raft_leader, own) == 0;
         snprintf(m->id, sizeof m->id, "%s", own ? own : "");
         m->bytes = store_number(answer, "dbSize");
     }

@@ -17,9 +17,9 @@ struct etcd_member_health {
     char url[MEMBER_URL];
     bool known; /* a poll has finished; until then the member counts as up */
     bool up;
-    bool leads;    /* it is the Raft leader */
-    char id[24];   /* etcd's member ID */
-    int64_t bytes; /* database size; etcd refuses writes at 2 GB. 0: unknown */
+    bool is_raft_leader; /* it is the Raft leader */
+    char id[24];         /* etcd's member ID */
+    int64_t bytes;       /* database size; etcd refuses writes at 2 GB. 0: unknown */
 };
 
 struct etcd_health {

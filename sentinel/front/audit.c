@@ -49,5 +49,5 @@ audit_forwarded(const struct sentinel *s, const char *from, const char *seen_as)
 void
 audit_turn(void)
 {
-    audit_line_log_suppressed(log_quota_rest(&quota, PERIOD_MS, clock_ms()));
+    audit_line_log_suppressed(log_quota_take_suppressed(&quota, PERIOD_MS, clock_ms()));
 }

@@ -13,7 +13,7 @@
 
 #include "lib/base/decimal.h"
 #include "lib/base/log/log.h"
-#include "lib/web/place.h"
+#include "lib/web/listen_address.h"
 #include "sentinel/front/option.h"
 #include "sentinel/front/users.h"
 #include "sentinel/groups/groups.h"
@@ -338,8 +338,9 @@ take_bind(struct reading *r)
 static bool
 take_page(struct reading *r)
 {
-    char place[PLACE_MAX];
-    const char *wrong = r->argv[1][0] ? place_read(r->argv[1], strlen(r->argv[1]), place) : NULL;
+    char place[LISTEN_ADDRESS_MAX];
+    const char *wrong = r->argv[1][0] ? listen_address_read(r->argv[1], strlen(r->argv[1]), place)
+                                      : NULL;
     if (!wrong)
         need_replace(&r->s->settings.page, r->argv[1][0] ? place : "");
     return !wrong || bad(r, "%s", wrong);

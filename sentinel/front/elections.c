@@ -69,7 +69,7 @@ elections_look(struct elections *all, const struct sentinel *s)
     unsigned kept = 0;
     for (const struct group *g = s->groups; g; g = g->next) {
         const struct member *primary = elections_primary(g);
-        const bool serves = primary->votes && primary->commands && primary->state.leads;
+        const bool serves = primary->votes && primary->commands && primary->state.primary_token;
         struct seen_election *present = serves ? present_of(all, g) : NULL;
         if (present)
             note_primary(all, present, primary);

@@ -18,7 +18,7 @@
 #include "sentinel/tls.h"
 #include "sentinel/front/users.h"
 #include "lib/web/mhd.h"
-#include "lib/web/place.h"
+#include "lib/web/listen_address.h"
 #include "lib/web/site.h"
 
 #define BACKLOG 16
@@ -152,7 +152,7 @@ static int
 listen_at(const char *place, char *why, size_t size)
 {
     const char *error;
-    int fd = place_listen(place, clients_listen, BACKLOG, &error);
+    int fd = listen_address_open(place, clients_listen, BACKLOG, &error);
     if (fd < 0)
         snprintf(why, size, "cannot listen on %s: %s; correct prometheus-listen", place, error);
     return fd;

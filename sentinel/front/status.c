@@ -24,7 +24,7 @@
 #include "sentinel/lines.h"
 #include "sentinel/tls.h"
 #include "sentinel/groups/watch.h"
-#include "lib/web/shown.h"
+#include "lib/web/display_text.h"
 
 #define FRESH_MS 900   /* an older INFO is refreshed, or the lag shown could be 10 s old */
 #define SILENT_MS 3000 /* clients have noticed by then, whatever down-after-milliseconds is */
@@ -33,7 +33,7 @@
 static json_t *
 text(const char *value)
 {
-    return shown(value, strlen(value), 0);
+    return display_text(value, strlen(value), 0);
 }
 
 static json_t *
@@ -101,7 +101,7 @@ outage_of(const struct group *g)
         return "writes are refused: the primary cannot write its files";
     if (m->refusal[0])
         return "the primary answers with an error";
-    if (m->reported == ROLE_REPLICA && !m->state.leads)
+    if (m->reported == ROLE_REPLICA && !m->state.primary_token)
         return "no client is served: the primary has stepped down";
     if (info_says(m, "quorum_answers", "0") && m->votes)
         return "no client is served: the primary has no majority of its group";
@@ -236,7 +236,7 @@ etcd_json(struct sentinel *s)
         const struct etcd_member_health *m = &members->member[i];
         json_array_append_new(all,
             json_pack("{s:o, s:b, s:b, s:b, s:I}", "url", text(m->url), "known", m->known, "up",
-                m->up, "leads", m->leads, "bytes", (json_int_t)m->bytes));
+                m->up, "leads", m->is_raft_leader, "bytes", (json_int_t)m->bytes));
     }
     return json_pack("{s:b, s:b, s:o}", "up", consensus_is_fresh(s), "given",
         etcd_of(s)->is_external, "members", all);

@@ -47,10 +47,11 @@ bool
 candidates_was_primary(const struct member *m)
 {
     const struct group *g = m->group;
-    const uint64_t led = m->state.led;
-    const bool moved = led == g->epoch || (led == g->renewal.token && !candidates_is_listed(m)) ||
+    const uint64_t last_primary_token = m->state.last_primary_token;
+    const bool moved = last_primary_token == g->epoch ||
+        (last_primary_token == g->renewal.token && !candidates_is_listed(m)) ||
         had_primary_address(m);
-    return m == g->primary || (led != 0 && moved && RULE(MOVED));
+    return m == g->primary || (last_primary_token != 0 && moved && RULE(MOVED));
 }
 
 bool
@@ -84,7 +85,7 @@ has_all_writes(const struct member *m)
     const struct server_state *p = &g->primary->state;
     char stream[sizeof g->failover.stream];
     if (m != g->failover.chosen || !g->failover.target_offset || p->held != g->failover.epoch ||
-        p->leads || !p->complete || p->restarted)
+        p->primary_token || !p->complete || p->restarted)
         return false;
     lines_copy(m->info, "master_replid", stream, sizeof stream);
     return strcmp(stream, g->failover.stream) == 0 && m->state.offset >= p->written;
@@ -109,8 +110,9 @@ describe_server(const struct member *m)
         .answers = candidates_answers(m),
         .holds = g->failover.state == FAILOVER_PROMISING && m->commands &&
             o->held == g->failover.epoch && o->data != SERVER_STATE_LOADING,
-        .wrote_data = o->data != 0 && (o->led == o->data || o->leads == o->data),
-        .takes_writes = o->leads != 0,
+        .wrote_data = o->data != 0 &&
+            (o->last_primary_token == o->data || o->primary_token == o->data),
+        .takes_writes = o->primary_token != 0,
         .restarted = o->restarted,
         .shut_down = o->shut_down,
         .stated = o->stated,

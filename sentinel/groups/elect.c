@@ -47,7 +47,7 @@ static bool
 has_stopped(const struct group *g)
 {
     unsigned holds = 0, all = 0, named = stored_group_count(g);
-    if (g->renewal.revision || !RULE(LAST_LEADER))
+    if (g->renewal.revision || !RULE(LAST_PRIMARY))
         return g->primary->state.held == g->failover.epoch;
     for (const struct member *m = NULL; (m = member_next(g, m)); all++)
         holds += m->state.held == g->failover.epoch;
@@ -68,7 +68,7 @@ answer_of(const struct member *m, const struct eligibility *judged, bool first)
         .memory = judged->memory,
         .data = o->data,
         .offset = o->offset,
-        .led = o->led,
+        .last_primary_token = o->last_primary_token,
         .rank = judged->rank,
         .bound_to = UINT64_MAX,
         .bound_until_ms = stopped ? 0 : now + (lasts > left ? lasts : left)};

@@ -47,11 +47,11 @@ static int
 put_member(char text[TEXT_MAX], const struct member *m)
 {
     const struct group *g = m->group;
-    bool leads = m == g->primary;
+    bool is_primary = m == g->primary;
     const char *host = endpoint_shown(&m->at, g->sentinel->settings.announce_names);
-    int n = snprintf(text, TEXT_MAX, "%s %s %s %d", leads ? "master" : "slave",
-        leads ? g->name : m->name, host, m->at.port);
-    return leads ? n : n + put_group(text + n, TEXT_MAX - (size_t)n, g);
+    int n = snprintf(text, TEXT_MAX, "%s %s %s %d", is_primary ? "master" : "slave",
+        is_primary ? g->name : m->name, host, m->at.port);
+    return is_primary ? n : n + put_group(text + n, TEXT_MAX - (size_t)n, g);
 }
 
 void
@@ -87,8 +87,8 @@ event_other(
 }
 
 void
-event_reconfig(
-    const struct group *g, bool leads, const struct endpoint *from, const struct endpoint *to)
+event_reconfig(const struct group *g, bool ran_failover, const struct endpoint *from,
+    const struct endpoint *to)
 {
     char from_port[16], to_port[16];
     bool names = g->sentinel->settings.announce_names;
@@ -97,6 +97,7 @@ event_reconfig(
     snprintf(from_port, sizeof from_port, "%d", from->port);
     snprintf(to_port, sizeof to_port, "%d", to->port);
     scripts_add(g->sentinel,
-        (const char *const[]){g->reconfig_script, g->name, leads ? "leader" : "observer", "start",
-            endpoint_shown(from, names), from_port, endpoint_shown(to, names), to_port, NULL});
+        (const char *const[]){g->reconfig_script, g->name, ran_failover ? "leader" : "observer",
+            "start", endpoint_shown(from, names), from_port, endpoint_shown(to, names), to_port,
+            NULL});
 }

@@ -25,8 +25,8 @@ void event_member_text(enum log_level level, const char *type, const struct memb
 /* About another sentinel of the group. */
 void event_other(
     enum log_level level, const char *type, const struct other_sentinel *o, const struct group *g);
-/* Runs client-reconfig-script. `leads`: this sentinel ran the failover. */
-void event_reconfig(
-    const struct group *g, bool leads, const struct endpoint *from, const struct endpoint *to);
+/* Runs client-reconfig-script. `ran_failover`: this sentinel ran the failover. */
+void event_reconfig(const struct group *g, bool ran_failover, const struct endpoint *from,
+    const struct endpoint *to);
 
 #endif

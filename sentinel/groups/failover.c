@@ -256,7 +256,7 @@ take_role(void *arg, const struct resp_value *v)
     bool has_state = server_state_parse(m, v);
     if (g->failover.state != FAILOVER_PROMOTING || m != g->failover.chosen)
         return;
-    if (has_state && m->state.leads == g->failover.epoch) {
+    if (has_state && m->state.primary_token == g->failover.epoch) {
         record_promotion(g);
         return;
     }
@@ -420,7 +420,7 @@ static bool
 has_lost_new_primary(const struct group *g)
 {
     const struct member *m = g->failover.chosen;
-    return g->sentinel->node && g->record.leases && (m->down || m->state.leads == 0);
+    return g->sentinel->node && g->record.leases && (m->down || m->state.primary_token == 0);
 }
 
 static void
@@ -575,7 +575,7 @@ accept_election(struct group *g)
     bool is_stuck = g->failover.state == FAILOVER_CLAIMING && !consensus_is_fresh(g->sentinel);
     if (!elected || (g->failover.state != FAILOVER_IDLE && !is_stuck))
         return;
-    xassert(elected->votes && elected->state.leads != 0 && !g->record.leases);
+    xassert(elected->votes && elected->state.primary_token != 0 && !g->record.leases);
     if (!endpoint_is_same(&elected->at, &from)) {
         switch_to(g, &elected->at);
         event_reconfig(g, false, &from, &g->primary->at);
@@ -690,7 +690,7 @@ awaits_renewal(const struct group *g)
     const int64_t left_ms = lease_time_left(&g->primary->state);
     return g->record.leases && g->failover.failed > 0 && !g->primary->down && left_ms > 0 &&
         left_ms < lease_time_given(g) / 2 + SYNC_MS &&
-        (g->record.changing || g->primary->state.leads != g->record.epoch);
+        (g->record.changing || g->primary->state.primary_token != g->record.epoch);
 }
 
 const char *

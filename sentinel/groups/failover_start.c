@@ -32,7 +32,7 @@ waits_for_role(const struct group *g)
 {
     const struct server_state *o = &g->primary->state;
     if (!g->record.leases || g->record.changing || !g->primary->is_kvstash || !o->managed ||
-        o->at_ms <= g->record.seen_ms || o->is_primary || o->leads)
+        o->at_ms <= g->record.seen_ms || o->is_primary || o->primary_token)
         return false;
     bool new = clock_ms() - g->primary->commands_ms < KNOWN_MS;
     for (const struct member *f = g->replicas; f && new; f = f->next)
@@ -159,12 +159,12 @@ failover_start_find_elected(const struct group *g)
         const struct server_state *o = &m->state;
         if (!m->votes || !m->commands || clock_ms() - o->at_ms > REPORT_VALID_MS)
             continue;
-        newest = o->leads > newest ? o->leads : newest;
-        if (o->leads && lease_time_left(o) > 0 && o->at_ms > g->record.seen_ms &&
-            (!best || o->leads > best->state.leads))
+        newest = o->primary_token > newest ? o->primary_token : newest;
+        if (o->primary_token && lease_time_left(o) > 0 && o->at_ms > g->record.seen_ms &&
+            (!best || o->primary_token > best->state.primary_token))
             best = m;
     }
-    if (!best || best->state.leads < newest)
+    if (!best || best->state.primary_token < newest)
         return NULL;
     return member_is_same(best, g->primary) ? g->primary : best;
 }
@@ -177,10 +177,10 @@ failover_start_find_primary(const struct group *g)
     const struct member *primary = g->primary;
     bool never = primary->down && !primary->info_ms;
     if (g->record.leases || failover_start_is_claimed(g) ||
-        !(never || (primary->state.at_ms && !primary->state.leads)))
+        !(never || (primary->state.at_ms && !primary->state.primary_token)))
         return NULL;
     for (const struct member *m = g->replicas; m; m = m->next)
-        if (m->info_ms && m->reported == ROLE_PRIMARY && !m->down && m->state.leads &&
+        if (m->info_ms && m->reported == ROLE_PRIMARY && !m->down && m->state.primary_token &&
             m->state.lease_ms > 0 && clock_ms() - m->state.at_ms < REPORT_VALID_MS)
             return m;
     return NULL;

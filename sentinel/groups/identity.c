@@ -79,11 +79,11 @@ bool
 identity_admits(struct member *m, const char *info)
 {
     struct group *g = m->group;
-    char id[24], list[MEMBER_LIST_TEXT], wish[MEMBER_LIST_TEXT];
+    char id[24], list[MEMBER_LIST_TEXT], desired[MEMBER_LIST_TEXT];
     lines_copy(info, "quorum_group_id", id, sizeof id);
     lines_copy(info, "quorum_list", list, sizeof list);
-    lines_copy(info, "quorum_configured", wish, sizeof wish);
-    const struct group_id peer = {strtoull(id, NULL, 16), list, wish};
+    lines_copy(info, "quorum_configured", desired, sizeof desired);
+    const struct group_id peer = {strtoull(id, NULL, 16), list, desired};
     m->group_id = 0;
     if (!list[0])
         return admits_plain_server(m, info);
@@ -139,7 +139,7 @@ identity_adopt(struct group *g, const char *description)
     if (g->voters[0] || g->is_reset || g->overrides == OVERRIDE_COMMAND ||
         !read_description(&told, description, room) || told.id == 0)
         return;
-    if (!member_list_common(known_addresses(g, known), told.wish))
+    if (!member_list_common(known_addresses(g, known), told.desired))
         return; /* the file was edited to monitor other servers */
     g->id = told.id;
     snprintf(g->voters, sizeof g->voters, "%s", told.list);

@@ -103,12 +103,12 @@ observe_replicas(const struct member *primary, const char *state)
 {
     struct group *g = primary->group;
     struct in_sync_keeper *k = &g->keeper, next = *k;
-    if (k->token != primary->state.leads) { /* offsets of another term do not compare */
+    if (k->token != primary->state.primary_token) { /* offsets of another term do not compare */
         k->count = 0;
         k->reported_ms = primary->state.at_ms;
     }
     next.count = 0;
-    next.token = primary->state.leads;
+    next.token = primary->state.primary_token;
     next.reported_ms = primary->state.at_ms;
     for (unsigned i = 0; i < g->record.in_sync.count; i++)
         observe_replica(primary, g->record.in_sync.nodes[i].id, state, &next);
@@ -155,7 +155,7 @@ report_period_ms(const struct member *primary)
     int64_t period_ms = g->replicas ? IN_SYNC_SILENT_MS : ANSWER_MS;
     for (unsigned i = 0; i < g->keeper.count; i++)
         period_ms = MIN(period_ms, time_to_change_ms(g, &g->keeper.replicas[i]));
-    const bool is_new = g->keeper.token != primary->state.leads;
+    const bool is_new = g->keeper.token != primary->state.primary_token;
     if (is_new || (g->record.in_sync.count > 0 && expects_link_change(g)))
         return SOON_MS;
     return MAX(period_ms, SOON_MS);
@@ -209,7 +209,7 @@ keeps_list(const struct member *m)
     return m == group_current_primary(g) && g->record.revision && !g->record.changing &&
         !g->contest_ms &&
         (g->failover.state == FAILOVER_IDLE || g->failover.state == FAILOVER_RECONFIGURING) &&
-        o->leads == g->record.epoch &&
+        o->primary_token == g->record.epoch &&
         (g->sentinel->hooks ? strcmp(o->node, g->sentinel->id) == 0
                             : g->record.leases && owner_allows(g));
 }

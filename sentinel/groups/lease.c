@@ -35,12 +35,12 @@ extended(void *arg, const struct resp_value *v)
 {
     struct member *m = arg;
     server_state_on_reply_logged(m, v);
-    if (v->type != RESP_BULK || m->state.leads != m->group->record.epoch ||
-        m->state.extended == m->state.leads)
+    if (v->type != RESP_BULK || m->state.primary_token != m->group->record.epoch ||
+        m->state.extended == m->state.primary_token)
         return;
     /* the primary now requires a new replica's acknowledgements, so the record may list it as a
      * successor */
-    m->state.extended = m->state.leads;
+    m->state.extended = m->state.primary_token;
     m->group->renewal.tried_ms = 0;
     m->group->sentinel->hurries = true;
     for (struct member *f = m->group->replicas; f; f = f->next)
@@ -62,8 +62,8 @@ static bool
 may_have_token(const struct group *g)
 {
     const struct member *m = group_current_primary(g);
-    return m->state.leads == g->record.epoch ||
-        (m->state.leads < g->record.epoch && successors_primary_may_stay(m));
+    return m->state.primary_token == g->record.epoch ||
+        (m->state.primary_token < g->record.epoch && successors_primary_may_stay(m));
 }
 
 static void
@@ -79,7 +79,7 @@ extend(struct group *g, const struct renewal *r)
     snprintf(token, sizeof token, "%" PRIu64, r->epoch);
     snprintf(clock, sizeof clock, "%" PRId64, r->clock_ns);
     snprintf(length, sizeof length, "%" PRId64, r->ms);
-    if (m->state.leads < r->epoch) /* under a new token it serves only with a lease */
+    if (m->state.primary_token < r->epoch) /* under a new token it serves only with a lease */
         server_state_set_role(m, "ADOPT", NULL, server_state_on_reply_logged);
     if (RULE(LIST_FIRST))
         server_state_set_in_sync(m, &g->record);
@@ -228,7 +228,7 @@ lease_renew(struct group *g)
     /* a successor must wait for every recorded lease to expire, even one that the primary never
      * got */
     bool answers = group_current_primary(g)->commands &&
-        (!o->asked_ms || o->leads == g->record.epoch);
+        (!o->asked_ms || o->primary_token == g->record.epoch);
     if (!answers || g->renewal.asks || o->clock_ns == g->renewal.clock_ns || g->record.changing ||
         !may_have_token(g) || may_only_watch(group_current_primary(g)) ||
         (!has_update && left > lease_time_given(g) * (coordinates ? 3 : 2) / 4) ||

@@ -138,7 +138,8 @@ is_free(const struct member *m)
 static bool
 replicates(const struct member *m, const struct member *primary)
 {
-    return m != primary && m->link_up && m->state.data && m->state.data == primary->state.leads;
+    return m != primary && m->link_up && m->state.data &&
+        m->state.data == primary->state.primary_token;
 }
 
 bool
@@ -221,14 +222,14 @@ next_to_claim(const struct group *g)
 {
     struct member *primary = group_current_primary(g), *next = NULL;
     const struct node_hooks *hooks = g->sentinel->hooks;
-    bool led = counts(primary) && owner_has(primary), silent = stored_group_is_silent(g);
+    bool owns_primary = counts(primary) && owner_has(primary), silent = stored_group_is_silent(g);
     for (struct member *m = NULL; (m = member_next(g, m));) {
         if ((m->down && !waits_for_role(m)) || m->refuses_kvstash ||
             (m->info_ms && !m->is_kvstash) || owner_has(m) || (hooks && hooks->is_strange(m)))
             continue;
         bool known = m->is_kvstash && m->state.at_ms;
-        bool free = is_free(m) || silent || (led && replicates(m, primary));
-        if (!led && (!known || !free))
+        bool free = is_free(m) || silent || (owns_primary && replicates(m, primary));
+        if (!owns_primary && (!known || !free))
             return NULL;
         if (known && free && comes_first(m, next, primary, silent && !is_free(primary)))
             next = m;

@@ -164,6 +164,6 @@ bool
 receipts_are_unrecorded(const struct group *g)
 {
     return g->record.leases && has_own_data(g->primary) &&
-        g->primary->state.leads == g->record.epoch &&
+        g->primary->state.primary_token == g->record.epoch &&
         strcmp(g->primary->receipts, g->record.receipts) != 0;
 }

@@ -219,7 +219,7 @@ static bool
 primary_has_token(const struct group *g)
 {
     return !g->record.leases || !g->primary->is_kvstash ||
-        g->primary->state.leads >= g->record.epoch;
+        g->primary->state.primary_token >= g->record.epoch;
 }
 
 /* Servers that vote may have elected `m`, so the primary must have confirmed its role since. */

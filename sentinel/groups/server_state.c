@@ -71,8 +71,8 @@ server_state_parse(struct member *m, const struct resp_value *v)
     o->is_foreign = false;
     o->at_ms = clock_ms();
     o->token = lines_number(v->text, "token");
-    o->leads = lines_number(v->text, "leads");
-    o->led = lines_number(v->text, "led");
+    o->primary_token = lines_number(v->text, "leads");
+    o->last_primary_token = lines_number(v->text, "led");
     o->data = lines_number(v->text, "loading") ? SERVER_STATE_LOADING
                                                : lines_number(v->text, "data");
     /* 0.10.0 reports the offset of a log in a field of its own */
@@ -158,7 +158,7 @@ command_token(const struct group *g, bool is_for_replica)
 {
     const struct failover *c = &g->failover;
     bool early = is_for_replica && c->state == FAILOVER_RECONFIGURING &&
-        group_current_primary(g)->state.leads < g->record.epoch;
+        group_current_primary(g)->state.primary_token < g->record.epoch;
     return early || c->state == FAILOVER_PROMISING || c->state == FAILOVER_PROMOTING
         ? c->epoch
         : g->record.epoch;

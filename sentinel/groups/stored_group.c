@@ -342,7 +342,7 @@ stored_group_etcd_is_lost(const struct member *m)
     const struct sentinel *s = m->group->sentinel;
     struct endpoint at;
     unsigned ours = 0, all = 0;
-    if (s->node || !m->state.etcd[0] || owner_has(m) || !RULE(LOST_ENGINE))
+    if (s->node || !m->state.etcd[0] || owner_has(m) || !RULE(LOST_ETCD))
         return false;
     for (const char *x = etcd_at(m); next_address(&x, &at, s->settings.resolve); all++)
         ours += consensus_is_alive_at(s, &at);
@@ -365,7 +365,7 @@ bool
 stored_group_is_silent(const struct group *g)
 {
     bool named = false;
-    if (g->sentinel->node || !RULE(SILENT_ENGINE))
+    if (g->sentinel->node || !RULE(SILENT_ETCD))
         return false;
     for (const struct member *m = NULL; (m = member_next(g, m));) {
         const struct server_state *o = &m->state;

@@ -127,7 +127,7 @@ static char **
 inherited(const struct group *g)
 {
     char **list = NULL, name[ENDPOINT_TEXT];
-    if (g->record.leases || !g->primary->state.leads || !RULE(INHERIT))
+    if (g->record.leases || !g->primary->state.primary_token || !RULE(INHERIT))
         return NULL;
     for (const struct member *m = g->replicas; m; m = m->next) {
         member_address(m, name);
@@ -147,7 +147,7 @@ has_backup(const struct group *g)
     for (const struct member *m = g->replicas; m; m = m->next)
         newer |= m->state.data >= g->record.epoch && !server_state_is_loading(&m->state) &&
             !m->state.restored;
-    return newer && !o->managed && o->data && !server_state_is_loading(o) && !o->leads;
+    return newer && !o->managed && o->data && !server_state_is_loading(o) && !o->primary_token;
 }
 
 /* Starts to manage the group with leases, or adds a new server to its record. */
@@ -184,7 +184,7 @@ look_for_members(struct group *g)
          * fails over as with redis-sentinel. */
         bool first = !g->record.leases && !o->managed;
         rewrite(g, last + 1, first ? others : successors ? successors : g->record.members, others);
-    } else if (o->leads == g->record.epoch && o->extended == g->record.epoch &&
+    } else if (o->primary_token == g->record.epoch && o->extended == g->record.epoch &&
         names_count(g->record.members) != names_count(others)) {
         rewrite(g, g->record.epoch, others, others); /* the primary knows these successors */
     }

@@ -33,7 +33,7 @@ unwatch_should_wait(const struct group *g)
     if (are_all_silent(g))
         return false;
     const struct member *m = g->primary;
-    const bool awaits_lease = !m->down && m->state.leads != 0 && m->state.lease_ms == 0;
+    const bool awaits_lease = !m->down && m->state.primary_token != 0 && m->state.lease_ms == 0;
     return g->record.leases && (g->failover.state != FAILOVER_IDLE || awaits_lease);
 }
 
@@ -110,7 +110,7 @@ static bool
 is_lease_ending(const struct group *g)
 {
     const struct member *primary = group_current_primary(g);
-    if (primary->down || !primary->commands || primary->state.leads == 0)
+    if (primary->down || !primary->commands || primary->state.primary_token == 0)
         return false; /* a release saves no primary, and SENTINEL MONITOR may need the record */
     bool lacks_replica = false;
     for (const struct member *m = NULL; (m = member_next(g, m));)

@@ -245,7 +245,7 @@ is_strange(const struct member *m)
     int64_t up_ms = m->info ? (int64_t)lines_number(m->info, "uptime_in_seconds") * 1000 : 0;
     return n && strcmp(n->id, s->id) != 0 &&
         address_reuse_detected(&(struct address_reuse_facts){
-            .knows_primary = o->managed && (o->leads || o->led || o->data),
+            .knows_primary = o->managed && (o->primary_token || o->last_primary_token || o->data),
             .is_known = m->info_ms != 0,
             .began_ms = m->info_ms - up_ms,
             .agent_seen_ms = agent ? agent->seen_ms : 0,

@@ -6,7 +6,7 @@
 #include <sys/param.h>
 
 #include "lib/base/clock.h"
-#include "lib/web/shown.h"
+#include "lib/web/display_text.h"
 #include "shm/tx/shm_gate.h"
 #include "shm/index/shm_table.h"
 #include "runtime/value/type_string.h"
@@ -197,8 +197,8 @@ big_tell(struct big *b)
         const struct big_key *k = &l->key[i];
         json_array_append_new(keys,
             json_pack("{s:I, s:o, s:s, s:I}", "db", (json_int_t)k->db, "key",
-                shown(k->name, k->len < sizeof k->name ? k->len : sizeof k->name, k->len), "type",
-                k->type, "bytes", (json_int_t)k->bytes));
+                display_text(k->name, k->len < sizeof k->name ? k->len : sizeof k->name, k->len),
+                "type", k->type, "bytes", (json_int_t)k->bytes));
     }
     return json_pack("{s:b, s:I, s:o, s:o}", "complete", b->complete, "age_s",
         (json_int_t)(b->complete ? (b->asked_ns - b->last_begun_ns) / SECOND_NS + 1 : 0), "keys",

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "lib/web/shown.h"
+#include "lib/web/display_text.h"
 #include "runtime/server/control.h"
 
 #define SAMPLES_ENOUGH 8.0 /* fewer may be chance, unless every request is noted */
@@ -100,7 +100,7 @@ hot_tell(struct hot *h)
             continue;
         json_array_append_new(all,
             json_pack("{s:I, s:o, s:f}", "db", (json_int_t)x->key.db, "key",
-                shown(x->key.name, stored_name_len(&x->key), x->key.len), "rate",
+                display_text(x->key.name, stored_name_len(&x->key), x->key.len), "rate",
                 x->weight / over_s));
     }
     return all;

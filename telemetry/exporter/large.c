@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "lib/web/shown.h"
+#include "lib/web/display_text.h"
 
 #define STEP_SPANS 8u /* of records, some 30 in each */
 #define LOOKED_NS 10000000000LL
@@ -47,7 +47,7 @@ static json_t *
 text_of(const char *s, size_t room)
 {
     const size_t length = strnlen(s, room);
-    return shown(s, length, length + 1 >= room ? SIZE_MAX : length);
+    return display_text(s, length, length + 1 >= room ? SIZE_MAX : length);
 }
 
 /* The library's name from CLIENT SETINFO; it has no blanks. */
@@ -57,7 +57,7 @@ library_of(const struct client_sh *c)
     static const char field[] = " lib-name=";
     const char *at = strstr(c->more, field);
     const char *name = at ? at + sizeof field - 1 : "";
-    return shown(name, strcspn(name, " "), strcspn(name, " "));
+    return display_text(name, strcspn(name, " "), strcspn(name, " "));
 }
 
 json_t *

@@ -4,7 +4,7 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "lib/web/shown.h"
+#include "lib/web/display_text.h"
 
 #define SEPARATORS ":/|."
 #define USED_MAX (PREFIXES / 4 * 3)
@@ -102,7 +102,7 @@ prefixes_tell(const struct prefixes *p)
         rest.keys -= top[i]->keys;
         rest.bytes -= top[i]->bytes;
         json_array_append_new(
-            all, prefix_json(top[i], shown(top[i]->name, top[i]->len, top[i]->len)));
+            all, prefix_json(top[i], display_text(top[i]->name, top[i]->len, top[i]->len)));
     }
     if (rest.keys > 0)
         json_array_append_new(all, prefix_json(&rest, json_null()));

@@ -17,7 +17,7 @@
 #include "runtime/memory/reserve_items.h"
 #include "telemetry/exporter/alarms.h"
 #include "telemetry/exporter/health.h"
-#include "lib/web/shown.h"
+#include "lib/web/display_text.h"
 #include "command/metrics.h"
 #include "runtime/observe/slowlog.h"
 #include "replication/replica/replica_info.h"
@@ -47,7 +47,7 @@ join_reasons(const struct buf *lines)
         else
             buf_append(&text, buf_head(lines) + i, 1);
     }
-    json_t *joined = shown(buf_head(&text), buf_pending(&text), 0);
+    json_t *joined = display_text(buf_head(&text), buf_pending(&text), 0);
     buf_destroy(&text);
     return joined;
 }
@@ -107,7 +107,7 @@ indexes_json(const struct engine *e)
         size_t len = one->name_len < sizeof one->name ? one->name_len : sizeof one->name;
         json_array_append_new(all,
             json_pack("{s:o, s:I, s:I, s:I, s:f, s:I}", "name",
-                shown(one->name, len, one->name_len), "db", (json_int_t)one->db, "documents",
+                display_text(one->name, len, one->name_len), "db", (json_int_t)one->db, "documents",
                 (json_int_t)one->figures.documents, "bytes", (json_int_t)one->figures.bytes,
                 "built", one->progress, "failures", (json_int_t)one->figures.failures));
     }
@@ -226,8 +226,8 @@ links_json(const struct engine *e)
     if (role.host[0])
         json_array_append_new(all,
             json_pack("{s:s, s:o, s:I, s:s, s:n}", "kind", "master", "host",
-                shown(role.host, strlen(role.host), 0), "port", (json_int_t)role.port, "state",
-                states[replica_info_link(&r->upstream)], "behind"));
+                display_text(role.host, strlen(role.host), 0), "port", (json_int_t)role.port,
+                "state", states[replica_info_link(&r->upstream)], "behind"));
     for (unsigned i = 0; i < DOWNSTREAM_MAX; i++) {
         const struct downstream_sh *f = &r->downstream[i];
         uint32_t state = atomic_load(&f->state);
@@ -235,9 +235,9 @@ links_json(const struct engine *e)
         if (state != DOWNSTREAM_NONE)
             json_array_append_new(all,
                 json_pack("{s:s, s:o, s:I, s:s, s:o}", "kind", "replica", "host",
-                    shown(f->ip, strnlen(f->ip, sizeof f->ip), 0), "port", (json_int_t)f->port,
-                    "state", state == DOWNSTREAM_ONLINE ? "connected" : "receiving a full sync",
-                    "behind",
+                    display_text(f->ip, strnlen(f->ip, sizeof f->ip), 0), "port",
+                    (json_int_t)f->port, "state",
+                    state == DOWNSTREAM_ONLINE ? "connected" : "receiving a full sync", "behind",
                     state != DOWNSTREAM_ONLINE
                         ? json_null()
                         : json_integer(end > has ? (json_int_t)(end - has) : 0)));
@@ -277,7 +277,7 @@ errors_json(const struct engine *e)
     for (unsigned i = 0, n = stats_errors(e, errors); i < n; i++) {
         size_t len = strnlen(errors[i].code, sizeof errors[i].code);
         json_array_append_new(all,
-            json_pack("{s:o, s:I}", "code", shown(errors[i].code, len, len), "count",
+            json_pack("{s:o, s:I}", "code", display_text(errors[i].code, len, len), "count",
                 (json_int_t)errors[i].count));
     }
     return all;
@@ -293,12 +293,12 @@ slow_entry_json(const char *at)
     for (uint32_t i = 0; i < e.argc && i < SLOW_ARGS; i++) {
         uint32_t len;
         memcpy(&len, arg, sizeof len);
-        json_array_append_new(args, shown(arg + sizeof len, len, len));
+        json_array_append_new(args, display_text(arg + sizeof len, len, len));
         arg += sizeof len + len;
     }
     return json_pack("{s:I, s:I, s:I, s:o, s:o, s:b}", "id", (json_int_t)e.id, "time_s",
         (json_int_t)e.time_s, "us", (json_int_t)e.amount, "client",
-        shown(peer, e.peer_len, e.peer_len), "args", args, "more", e.argc > SLOW_ARGS);
+        display_text(peer, e.peer_len, e.peer_len), "args", args, "more", e.argc > SLOW_ARGS);
 }
 
 /* The newest first. */

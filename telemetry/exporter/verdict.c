@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/web/shown.h"
+#include "lib/web/display_text.h"
 
 #define ADVICE_BYTES 1024u
 
@@ -39,7 +39,7 @@ verdict_advise(struct verdict *v, const struct reason *r)
     char text[ADVICE_BYTES];
     snprintf(text, sizeof text, "%s%s; %s",
         r->effect == EFFECT_NO_WRITES ? "write commands are refused: " : "", r->cause, r->advice);
-    json_array_append_new(v->advice, shown(text, strlen(text), 0));
+    json_array_append_new(v->advice, display_text(text, strlen(text), 0));
 }
 
 void

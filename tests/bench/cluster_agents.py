@@ -3,12 +3,12 @@
 
     tests/bench/cluster_agents.py [NODES ...]     10 30 100
 
-Agents and engine are real, on four machines (network namespaces, so it needs root); all share this
-one's cores. Small stand-ins of the servers answer them. Half of the nodes are masters
+Agents and etcd cluster are real, on four machines (network namespaces, so it needs root); all share
+this one's cores. Small stand-ins of the servers answer them. Half of the nodes are masters
 with a replica each. A row of the table tells
 
     joined    until all nodes know all others, s
-    etcd      processor time of the engine's three members while nothing changes, % of a core
+    etcd      processor time of the etcd cluster's three members while nothing changes, % of a core
     agent     processor time of an agent meanwhile, % of a core, and its memory, MB
     known     from an order that changes a slot's owner until all servers have the new map, ms:
               median and worst of 20
@@ -82,7 +82,7 @@ class Standin:
         self.place, self.ip = place, place.address
         self.port, self.bus = SERVER + number, BUS + number
         self.dir = tempfile.mkdtemp(prefix="kvstash-test-")
-        self.group = self.engine = self.leader = ""
+        self.group = self.etcd = self.primary = ""
         self.token = self.leads = self.until = 0
         self.map, self.tasks, self.done, self.failed, self.process = "", [], 0, "", None
 
@@ -109,26 +109,26 @@ class Standin:
             "lasts_ms:0\r\nclock_ns:%d\r\npriority:100\r\nvotes:0\r\nengine:%s\r\n"
             % (
                 *(self.token > 0, self.group, self.token, self.leads),
-                "follower" if self.leader else "leader",
-                *(self.token, self.leader, left, now, self.engine),
+                "follower" if self.primary else "leader",
+                *(self.token, self.primary, left, now, self.etcd),
             )
         )
 
     def info(self):
         text = "run_id:%040d\r\nkvstash_version:1\r\n" % self.port
-        if not self.leader:
+        if not self.primary:
             return bulk(text + "role:master\r\n")
         return bulk(
             text + "role:slave\r\nmaster_host:%s\r\nmaster_port:%s\r\nmaster_link_status:up\r\n"
-            "slave_priority:100\r\n" % tuple(self.leader.split())
+            "slave_priority:100\r\n" % tuple(self.primary.split())
         )
 
     def take_role(self, token, how, *more):
         if how == "FREE":
-            self.group, self.token, self.leads, self.leader = "", 0, 0, ""
+            self.group, self.token, self.leads, self.primary = "", 0, 0, ""
             return
         self.token, self.group = int(token), more[-1] if more else ""
-        self.leader = " ".join(more[:2]) if how == "FOLLOW" else ""
+        self.primary = " ".join(more[:2]) if how == "FOLLOW" else ""
         if how in ("LEAD", "ADOPT"):
             self.leads = self.token
             self.until = time.clock_gettime_ns(time.CLOCK_BOOTTIME) // 1000000 + 1000
@@ -150,8 +150,8 @@ class Standin:
             self.take_role(*more)
         elif what == "LEASE":
             self.until = (int(more[1]) // 1000000) + int(more[2])
-        elif what == "ENGINE" and more[0] == self.engine:
-            self.engine = more[1]
+        elif what == "ENGINE" and more[0] == self.etcd:
+            self.etcd = more[1]
         return self.state()
 
     def answer(self, command, *words):
@@ -255,7 +255,7 @@ class Cluster:
         return joined
 
     def processes(self):
-        """Those of the engine, and the agents."""
+        """Those of the etcd cluster, and the agents."""
         agents = [n.process.pid for n in self.nodes]
         return [p for a in agents for p in harness.children_of(a) if name_of(p) == "etcd"], agents
 
@@ -273,7 +273,7 @@ def measure(count):
         try:
             joined = cluster.join()
             cluster.serve(lambda: len(cluster.processes()[0]) == 3, 60)
-            cluster.serve(lambda: False, 10)  # the engine's members copy their data
+            cluster.serve(lambda: False, 10)  # the etcd cluster's members copy their data
             etcds, agents = cluster.processes()
             kinds = etcds, agents
             before, begun = [spent(k) for k in kinds], time.monotonic()

@@ -142,7 +142,7 @@ def deploy(stack: contextlib.ExitStack, setup: Setup, program: str,
         if setup.has_tls:
             options += [*authority.options(tls_port), "--tls-auth-clients", "no"]
         if votes:
-            sentinel_ports.append(sentinels.engine_port())
+            sentinel_ports.append(sentinels.etcd_port())
             options += ["--group", GROUP, "--sentinel-port", sentinel_ports[-1],
                         "--quorum-members", " ".join(f"127.0.0.1:{p}" for p in ports)]
         elif nodes:

@@ -1,10 +1,10 @@
 #!/usr/bin/python3
-"""failovers.py - for how long clients cannot write while a group changes its leader.
+"""failovers.py - for how long clients cannot write while a group changes its primary.
 
     tests/bench/failovers.py [planned|killed [votes|leases [FAILOVERS]]]     planned leases 20
 
 Three servers and three kvstash-sentinels run on this machine, with down-after 2 s. Again and again
-a sentinel is told to change the leader, or the leader is killed. "votes": with quorum-members.
+a sentinel is told to change the primary, or the primary is killed. "votes": with quorum-members.
 One client writes to whatever server takes it: its pause is the group's. Another asks the sentinels
 where to write, as client libraries do. The second table tells when the sentinel that made the
 change logged each step, from the order or the death on."""
@@ -65,7 +65,7 @@ class Group:
         turns = itertools.cycle(self.members)
         self.clients = [
             Client(lambda: next(turns).at),
-            Client(lambda: random.choice(self.sentinels).leader()),
+            Client(lambda: random.choice(self.sentinels).primary()),
         ]
 
     def start(self):
@@ -80,20 +80,20 @@ class Group:
             c.start()
         harness.wait_for("both write", lambda: all(c.last for c in self.clients))
 
-    def leader(self):
-        at = self.sentinels[0].leader()
+    def primary(self):
+        at = self.sentinels[0].primary()
         return next(m for m in self.members if m.at == at)
 
     def is_settled(self):
         try:
-            leader = self.leader()
+            primary = self.primary()
             return all(
-                s.leader() == leader.at
+                s.primary() == primary.at
                 and s.knows_all()
                 and s.master()["flags"] == "master"
                 and s.command("SENTINEL", "ENGINE")[1].count(b",") == 2
                 for s in self.sentinels
-            ) and all(m is leader or follows(m, leader) for m in self.members)
+            ) and all(m is primary or follows(m, primary) for m in self.members)
         except (OSError, EOFError, TypeError, StopIteration, KeyError, AttributeError):
             return False
 
@@ -105,7 +105,7 @@ class Group:
 
 
 def steps_since(begun, sentinels):
-    """When the sentinel that changed the leader told each, in ms."""
+    """When the sentinel that changed the primary told each, in ms."""
     for s in sentinels:
         at = {}
         for line in s.log().splitlines():
@@ -123,7 +123,7 @@ def steps_since(begun, sentinels):
 
 def change(group, planned):
     """Returns the pauses of both clients and the sentinel's steps, in ms."""
-    old = group.leader()
+    old = group.primary()
     for c in group.clients:
         c.pause = 0.0
     begun = time.time()
@@ -134,7 +134,7 @@ def change(group, planned):
         for pid in old.everybody():
             os.kill(pid, signal.SIGKILL)
         old.process.wait(harness.STOP_S)
-    harness.wait_for("another leader", lambda: group.leader() is not old)
+    harness.wait_for("another leader", lambda: group.primary() is not old)
     if not planned:
         old.start()
     harness.wait_for("one group", group.is_settled)

@@ -5,7 +5,7 @@ other keys, in all shards, and a write to the key that the command uses. Each as
 in a process of its own. What else the machine does makes them wait as well: so they are looked at
 just before, too, while nobody runs anything long, and that wait is taken off before the goal is
 judged. A command near the goal runs three times, and the medians count. Some of the commands run
-again in a transaction, with the append-only file, with a follower, whose clients are asked too, and
+again in a transaction, with the append-only file, with a replica, whose clients are asked too, and
 while the process that runs them is killed.
 
 The section `long` has 500,000 elements, or as many as KVSTASH_ELEMENTS says. `long-10m` has ten
@@ -174,7 +174,7 @@ class Others:
     def __init__(self, server, only_read=False):
         self.server = server
         asked = [("GET", "b{n}"), ("SET", "b{n}", "v"), ("PERSIST", "{key}")]
-        if only_read:  # at a follower
+        if only_read:  # at a replica
             asked = [("GET", "b{n}"), ("GET", "b{n}"), ("EXISTS", "{key}")]
         self.key = multiprocessing.Array("c", 64)  # that of the long command
         self.ending = multiprocessing.Value("b")
@@ -268,7 +268,7 @@ def read_all(c):
 
 def run_once(others, request, quiet_s, server=None, in_multi=False, meanwhile=None):
     """Milliseconds: the longest wait of others, the same while nobody runs the command, the wait of
-    who writes to its key, its time. server: where it runs, if the others are a follower's."""
+    who writes to its key, its time. server: where it runs, if the others are a replica's."""
     server = server or others.server
     others.key.value = key_of(request).encode()
     with server.connect(timeout=600) as c:
@@ -347,13 +347,13 @@ def circumstances(table, ours, theirs):
     if not any(table.out.wants(name + " with a follower") for name, _ in some):
         return
     with servers.Kvstash("--replicaof", "127.0.0.1 %d" % server.port, cores="0,1",
-                         region_size=region_bytes(table.size)) as follower:
+                         region_size=region_bytes(table.size)) as replica:
         harness.wait_for("the follower has all", lambda: (
-            follower.info("replication")["master_link_status"] == "up"), servers.RUN_S)
-        with Others(follower, only_read=True) as followers:
+            replica.info("replication")["master_link_status"] == "up"), servers.RUN_S)
+        with Others(replica, only_read=True) as replicas:
             for name, request in some:
                 table.row(name + " with a follower", request, ours)
-                table.row(name + ", clients of a follower", request, followers, server=server)
+                table.row(name + ", clients of a follower", request, replicas, server=server)
 
 
 def region_bytes(size):

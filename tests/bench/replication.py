@@ -1,8 +1,8 @@
-"""replication.py - scripts/bench replication: how far a follower is behind, what a write costs both
+"""replication.py - scripts/bench replication: how far a replica is behind, what a write costs both
 servers, and what a full copy takes.
 
 The lag is told by a key that carries a clock. Each millisecond one client adds the time to a stream
-at the leader, between the other writes, and another one waits for it at the follower (XREAD). The
+at the primary, between the other writes, and another one waits for it at the replica (XREAD). The
 difference is the lag; what both clients wait for is in it."""
 import contextlib
 import threading
@@ -25,19 +25,19 @@ AT_ONCE = ("--repl-diskless-sync-delay", 0)  # redis-server's copies begin witho
 
 
 @contextlib.contextmanager
-def leader_and_follower(kind, *options):
+def primary_and_replica(kind, *options):
     """Two servers, each on a core of its own, that do not know each other yet."""
-    with kind(*options) as leader, kind(*options, cores="1") as follower:
-        yield leader, follower
-        follower.command("REPLICAOF", "NO", "ONE")
+    with kind(*options) as primary, kind(*options, cores="1") as replica:
+        yield primary, replica
+        replica.command("REPLICAOF", "NO", "ONE")
 
 
-def follow(leader, follower):
-    """Returns how long it took until the follower had a copy, and was on the stream."""
+def follow(primary, replica):
+    """Returns how long it took until the replica had a copy, and was on the stream."""
     begun = time.monotonic()
-    assert follower.command("REPLICAOF", "127.0.0.1", leader.port) == "OK"
-    while follower.info("replication")["master_link_status"] != "up":
-        assert time.monotonic() < begun + COPY_S, "%s: no link" % follower.name
+    assert replica.command("REPLICAOF", "127.0.0.1", primary.port) == "OK"
+    while replica.info("replication")["master_link_status"] != "up":
+        assert time.monotonic() < begun + COPY_S, "%s: no link" % replica.name
         time.sleep(0.02)
     return time.monotonic() - begun
 
@@ -45,10 +45,10 @@ def follow(leader, follower):
 # ---- lag -------------------------------------------------------------------------------------
 
 class Clock:
-    """Until the with-block ends: lag_ms, one figure for each time that has come to the follower."""
+    """Until the with-block ends: lag_ms, one figure for each time that has come to the replica."""
 
-    def __init__(self, leader, follower):
-        self.leader, self.follower = leader.connect(), follower.connect()
+    def __init__(self, primary, replica):
+        self.primary, self.replica = primary.connect(), replica.connect()
         self.lag_ms, self.ending, self.error = [], False, None
         self.threads = [threading.Thread(target=self.guarded, args=(work,), daemon=True)
                         for work in (self.write, self.read)]
@@ -63,14 +63,14 @@ class Clock:
         due = time.monotonic()
         while not self.ending:
             now = time.monotonic_ns()
-            self.leader.command("XADD", CLOCK, "MAXLEN", "~", 10000, "*", "at", now)
+            self.primary.command("XADD", CLOCK, "MAXLEN", "~", 10000, "*", "at", now)
             due += TICK_S
             time.sleep(max(0, due - time.monotonic()))
 
     def read(self):
         last = "$"  # times of earlier rounds are still there
         while not self.ending:
-            found = self.follower.command("XREAD", "BLOCK", 100, "STREAMS", CLOCK, last)
+            found = self.replica.command("XREAD", "BLOCK", 100, "STREAMS", CLOCK, last)
             now = time.monotonic_ns()
             for last, (_, at) in found[0][1] if found else ():
                 self.lag_ms.append((now - int(at)) / 1e6)
@@ -84,8 +84,8 @@ class Clock:
         self.ending = True
         for t in self.threads:
             t.join()
-        self.leader.close()
-        self.follower.close()
+        self.primary.close()
+        self.replica.close()
         assert not self.error, self.error
 
 
@@ -98,7 +98,7 @@ def lag_ms(pair, keys, seconds):
 
 
 def cost_us(pair, keys, seconds):
-    """Processor time of the leader and of the follower for a SET."""
+    """Processor time of the primary and of the replica for a SET."""
     before = servers.cpu_s(pair[1])
     result, = servers.load(pair[0], *LOAD, "-k", keys, "--seconds", seconds)
     return result["cpu_us"], (servers.cpu_s(pair[1]) - before) * 1e6 / result["commands"]
@@ -110,8 +110,8 @@ def stream(out, keys, seconds, rounds):
              "with a clock, from the client that writes it to the one that reads it at the "
              "follower, over one run. Processor time: medians of %d rounds of %g s in turn"
              % (RATE, keys, rounds, seconds))
-    with leader_and_follower(servers.Kvstash) as ours, \
-            leader_and_follower(servers.Redis, *AT_ONCE) as theirs:
+    with primary_and_replica(servers.Kvstash) as ours, \
+            primary_and_replica(servers.Redis, *AT_ONCE) as theirs:
         for pair in ours, theirs:
             filled.fill(keys, pair[0])
             follow(*pair)
@@ -149,7 +149,7 @@ class Memory(threading.Thread):
 def copy_of(kind, options, keys):
     """A full copy under writes: its rows' figures."""
     servers.touch_memory(2 * keys)
-    with leader_and_follower(kind, *options) as pair:
+    with primary_and_replica(kind, *options) as pair:
         filled.fill(keys, pair[0])
         time.sleep(filled.SETTLE_S)
         writes = ("-t", "set", "-k", keys, "--rate", COPY_RATE)

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """test_sentinel_clients.py - client libraries follow a failover by their own sentinel support.
 
-Each writes to a group that kvstash-sentinels watch. The leader is killed, and later the new one
+Each writes to a group that kvstash-sentinels watch. The primary is killed, and later the new one
 hands over to it; each library is to go on by itself.
 
     test_sentinel_clients.py [LIBRARY ...]
@@ -39,24 +39,24 @@ def is_there(name):
     return subprocess.run([*program, *question], capture_output=True, check=False).returncode == 0
 
 
-def written(leader, names):
-    """What each has written last. Sentinels may name a leader before it has its lease."""
+def written(primary, names):
+    """What each has written last. Sentinels may name a primary before it has its lease."""
     told = []
 
     def answers():
-        told.append(leader.command("MGET", *names))
+        told.append(primary.command("MGET", *names))
         return not (isinstance(told[-1], harness.Error) and told[-1].text.startswith("MASTERDOWN"))
 
     harness.wait_for("a lease", answers)
     return [int(n or 0) for n in told[-1]]
 
 
-def wait_for_all(what, leader, names, begun):
+def wait_for_all(what, primary, names, begun):
     """Until each has written something new there. Prints how long that took."""
-    before, after = written(leader, names), {}
+    before, after = written(primary, names), {}
 
     def done():
-        for name, old, new in zip(names, before, written(leader, names)):
+        for name, old, new in zip(names, before, written(primary, names)):
             if new > old:
                 after.setdefault(name, time.monotonic() - begun)
         return len(after) == len(names)
@@ -67,9 +67,9 @@ def wait_for_all(what, leader, names, begun):
         print("%s: %s" % (what, ", ".join("%s after %.1f s" % x for x in after.items())))
 
 
-def leader_of(members, sentinels, old):
+def primary_of(members, sentinels, old):
     harness.wait_for("another leader", lambda: name_another(sentinels, old))
-    return next(m for m in members if m.at == sentinels[0].leader())
+    return next(m for m in members if m.at == sentinels[0].primary())
 
 
 def hand_over(sentinel):
@@ -92,13 +92,13 @@ def follow_failovers(names, folder):
         wait_for_all("at first", members[0], names, time.monotonic())
         begun = time.monotonic()
         members[0].kill()
-        new = leader_of(members, sentinels, members[0])
+        new = primary_of(members, sentinels, members[0])
         wait_for_all("when the leader was killed", new, names, begun)
         members[0].start()
         harness.wait_for("it follows", lambda: follows(members[0], new))
         harness.wait_for("a planned failover", lambda: hand_over(sentinels[0]))
         begun = time.monotonic()
-        back = leader_of(members, sentinels, new)
+        back = primary_of(members, sentinels, new)
         wait_for_all("when it handed over", back, names, begun)
         assert all(c.poll() is None for c in clients), "a client has ended"
     finally:

@@ -1,7 +1,7 @@
-"""answers.py - clients of a group that remember what they were told, and by which leader.
+"""answers.py - clients of a group that remember what they were told, and by which primary.
 
-They append numbers to a list, and ask how long it is. Every leader has a token, higher than all
-before it, and tells it with each answer. So it shows at once if a leader answers when a later one
+They append numbers to a list, and ask how long it is. Every primary has a token, higher than all
+before it, and tells it with each answer. So it shows at once if a primary answers when a later one
 has, or if it does not know what somebody was told; and in the end what is lost, or there twice.
 """
 import collections
@@ -18,20 +18,20 @@ CONNECT_S = 1
 
 
 class Book:
-    """What all clients were told. holds: no leader may lack what an earlier one has told."""
+    """What all clients were told. holds: no primary may lack what an earlier one has told."""
 
     def __init__(self, holds):
         self.holds, self.done = holds, False
         self.key = "list0"  # another one for each round: short lists are looked through fast
-        self.token = 0  # of the newest leader that has answered
-        self.first = {}  # when each leader first answered: by token
+        self.token = 0  # of the newest primary that has answered
+        self.first = {}  # when each primary first answered: by token
         self.longest = collections.Counter()  # list of which a client was told
         self.writes = collections.defaultdict(list)  # key: (number, length, answered, sent)
         self.reads, self.wrong = 0, []
 
     @staticmethod
     def lasted(lost):
-        """For how many seconds a leader has taken these, at least: clients may stand still."""
+        """For how many seconds a primary has taken these, at least: clients may stand still."""
         return max(0, max(w[3] for w in lost) - min(w[2] for w in lost)) if lost else 0
 
     def begin(self, key):
@@ -52,8 +52,8 @@ class Book:
 
         def is_told():
             with contextlib.suppress(OSError, EOFError):
-                leader = leads()
-                found[:] = [leader and leader.command("LRANGE", key, 0, -1)]
+                primary = leads()
+                found[:] = [primary and primary.command("LRANGE", key, 0, -1)]
             return found and isinstance(found[0], list)
 
         harness.wait_for("what the leader has", is_told)
@@ -81,7 +81,7 @@ class Client(threading.Thread):
         self.pause, self.last = 0.0, time.monotonic()
 
     def ask(self, c, writes):
-        """False: it was no answer of a leader."""
+        """False: it was no answer of a primary."""
         book, key = self.book, self.book.key
         question = ("RPUSH", key, self.number) if writes else ("LLEN", key)
         newest, known, sent = book.token, dict(book.longest), time.monotonic()

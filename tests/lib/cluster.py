@@ -23,7 +23,7 @@ CREATIONS = 3
 
 
 def agent_port():
-    """A free one whose neighbours 1000 and 2000 higher, the engine's, are free, too; where no
+    """A free one whose neighbours 1000 and 2000 higher, the etcd cluster's, are free, too; where no
     connection takes them. No other test gets them while this one runs (harness.free_port)."""
     while True:
         port = random.SystemRandom().randrange(20000, 30000)
@@ -67,7 +67,7 @@ def ask(node, *args):
 
 def complete(nodes):
     """What redis-cli has made of them. It does not tell if a node refused to replicate a master,
-    because a busy machine's engine was silent: then it is said again."""
+    because a busy machine's etcd cluster was silent: then it is said again."""
     lines = [ask(n, "CLUSTER", "NODES").decode().splitlines() for n in nodes]
     own = [next(x.split() for x in shown if "myself" in x) for shown in lines]
     masters, followed = [words[0] for words in own if words[8:]], [words[3] for words in own]
@@ -215,7 +215,7 @@ class Cluster(contextlib.ExitStack):
         complete(self.nodes)
 
     def end(self):
-        """All at once: an engine needs two seconds for that."""
+        """All at once: an etcd cluster needs two seconds for that."""
         for n in self.nodes:
             n.end()
 

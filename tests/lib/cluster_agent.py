@@ -1,6 +1,6 @@
 """cluster_agent.py - a test that plays the agent of each node: it tells the servers the map of
-their cluster, and does their tasks. Real servers, but no engine: what the cluster is, the test
-says."""
+their cluster, and does their tasks. Real servers, but no etcd cluster: what the cluster is, the
+test says."""
 import contextlib
 
 import harness

@@ -1,11 +1,11 @@
 """cluster_hosts.py - a cluster on several machines (machines.py) that can be cut off, and what its
-engine knows."""
+etcd cluster knows."""
 import http.client
 import os
 import shutil
 import subprocess
 
-import cluster_engine  # noqa: E402
+import cluster_etcd  # noqa: E402
 import harness  # noqa: E402
 from cluster import CREATIONS, complete, is_late  # noqa: E402
 from replica_group import Member  # noqa: E402
@@ -48,15 +48,15 @@ class Node(Member):
         return "master" in self.nodes()[self.id][1]
 
     def directory(self):
-        """Where its agent keeps what concerns the engine."""
+        """Where its agent keeps what concerns the etcd cluster."""
         return "%s/kvstash-sentinel-%d/" % (self.dir, self.port + 10000)
 
-    def has_engine(self):
+    def has_etcd(self):
         """Does a member run beside it?"""
         return os.path.exists(self.directory() + "data")
 
-    def engine(self):
-        """URLs of the engine's members that vote."""
+    def etcd(self):
+        """URLs of the etcd cluster's members that vote."""
         facts = self.agent("SENTINEL", "ENGINE")
         return facts[1].decode().split(",") if facts else []
 
@@ -94,12 +94,12 @@ class Cluster:
             n.group = n.id if master == "-" else master  # that one founded it
 
     def replicas_may_lead(self):
-        """Each group would outlive its leader now."""
-        n = next(n for n in self.nodes if n.has_engine())
-        directory, url = n.directory(), n.engine()[0]
+        """Each group would outlive its primary now."""
+        n = next(n for n in self.nodes if n.has_etcd())
+        directory, url = n.directory(), n.etcd()[0]
         groups = {n.group for n in self.nodes}
         for g in groups:
-            r = cluster_engine.read(directory, url, "group/" + g)
+            r = cluster_etcd.read(directory, url, "group/" + g)
             if not r or r["changing"] or not r["members"]:
                 return lacks("a replica that may lead the group %s: %s" % (g, r))
         return True
@@ -116,12 +116,12 @@ class Cluster:
         return len(shown) == 1 or lacks("one map: %s" % shown)
 
     def is_ready(self):
-        """Any machine can be lost: the engine has three members, and each leader a replica that may
-        take its place."""
+        """Any machine can be lost: the etcd cluster has three members, and each primary a replica
+        that may take its place."""
         try:
-            engines = {n.at: n.engine() for n in self.nodes}
-            if any(len(urls) != 3 for urls in engines.values()):
-                return lacks("three members of the engine: %s" % engines)
+            etcds = {n.at: n.etcd() for n in self.nodes}
+            if any(len(urls) != 3 for urls in etcds.values()):
+                return lacks("three members of the engine: %s" % etcds)
             return self.agrees() and self.replicas_may_lead()
         except (OSError, EOFError, http.client.HTTPException) as e:
             return lacks("an answer: %r" % e)
@@ -130,7 +130,7 @@ class Cluster:
         harness.wait_for("the cluster is whole: " + why, self.is_ready)
 
     def end(self):
-        """All at once: an engine needs two seconds for that."""
+        """All at once: an etcd cluster needs two seconds for that."""
         for n in self.nodes:
             if n.process and n.process.poll() is None:
                 n.process.terminate()

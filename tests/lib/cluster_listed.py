@@ -6,18 +6,19 @@ import json
 import os
 
 import cluster
-import cluster_engine
+import cluster_etcd
 import exporting
 import harness
 
 
 def members(nodes):
-    """The ids that the engine's record lists; none while one joins, or if it does not answer."""
+    """The ids that the etcd cluster's record lists; none while one joins, or if it does not
+    answer."""
     for path in glob.glob(os.path.join(nodes[0].dir, "kvstash-sentinel-*[0-9]", "engine.json")):
         with contextlib.suppress(OSError, http.client.HTTPException):
             with open(path, encoding="ascii") as f:
                 url = json.load(f)["urls"].split(",")[0]
-            record = cluster_engine.read(os.path.dirname(path) + "/", url, "engine")
+            record = cluster_etcd.read(os.path.dirname(path) + "/", url, "engine")
             if record and not record["joins"]:
                 return {member["id"] for member in record["members"]}
     return set()
@@ -53,7 +54,7 @@ class ListedCluster(contextlib.ExitStack):
 
     def __exit__(self, *failure):
         for node in self.nodes:
-            node.end()  # all at once: an engine needs two seconds for that
+            node.end()  # all at once: an etcd cluster needs two seconds for that
         return super().__exit__(*failure)
 
     def start(self, place, *options):
@@ -88,7 +89,7 @@ class ListedCluster(contextlib.ExitStack):
             shards.setdefault(node.id() if master == "-" else master, set()).add(place)
         return sorted(shards.values(), key=min)
 
-    def engine_members(self):
+    def etcd_members(self):
         """The places of the nodes that have members; None stands for a node that is gone."""
         place_of = {n.id(): place for place, n in self.places.items() if n.is_running()}
         return {place_of.get(member) for member in members(self.living())}

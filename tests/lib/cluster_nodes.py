@@ -5,7 +5,7 @@ import glob
 import http.client
 import json
 
-import cluster_engine  # noqa: E402
+import cluster_etcd  # noqa: E402
 import harness  # noqa: E402
 from cluster import Node
 
@@ -15,7 +15,7 @@ def bus(node):
 
 
 def meet(node, other):
-    """The order ends before a busy machine's engine has begun: it is said again then."""
+    """The order ends before a busy machine's etcd cluster has begun: it is said again then."""
     words = "CLUSTER", "MEET", "127.0.0.1", other.port, bus(other)
     harness.wait_for("they meet", lambda: node.command(*words) == "OK")
 
@@ -23,7 +23,8 @@ def meet(node, other):
 def follow(replica, master):
     """Until it has a copy."""
     harness.wait_for("it knows the master", lambda: master.id() in replica.nodes())
-    words = "CLUSTER", "REPLICATE", master.id()  # refused while a busy machine's engine is silent
+    # refused while a busy machine's etcd cluster is silent
+    words = "CLUSTER", "REPLICATE", master.id()
     harness.wait_for("the order", lambda: replica.command(*words) == "OK")
     link = "master_link_status"
     harness.wait_for("a copy", lambda: replica.info("replication").get(link) == "up")
@@ -36,16 +37,16 @@ def has_copy(replica, master):
 
 
 def record_of(node):
-    """Where the engine has the record of its group, as cluster_engine's functions want it."""
+    """Where the etcd cluster has the record of its group, as cluster_etcd's functions want it."""
     state = node.command("KVSTASH", "STATE").decode().split("\r\n")
     group = next(line for line in state if line.startswith("group:"))[6:]
-    return directory(node), engine(node)["urls"].split(",")[0], "group/" + group
+    return directory(node), etcd(node)["urls"].split(",")[0], "group/" + group
 
 
 def may_lead(replica):
     """Its master has been told of it: if that one dies, it leads."""
     with contextlib.suppress(OSError, EOFError, http.client.HTTPException):
-        record = cluster_engine.read(*record_of(replica))
+        record = cluster_etcd.read(*record_of(replica))
         return bool(record) and not record["changing"] and replica.at in record["members"]
     return False
 
@@ -73,7 +74,7 @@ def process_of(node, name):
 
 @contextlib.contextmanager
 def started(servers, node=Node):
-    """The first one has the engine; some may be dead in the end."""
+    """The first one has the etcd cluster; some may be dead in the end."""
     nodes = [node() for _ in range(servers)]
     try:
         for n in nodes:
@@ -93,18 +94,18 @@ def started(servers, node=Node):
 
 
 def directory(node):
-    """Where its agent keeps what concerns the engine."""
+    """Where its agent keeps what concerns the etcd cluster."""
     return "%s/kvstash-sentinel-%s/" % (node.dir, bus(node).decode())
 
 
-def engine(node):
+def etcd(node):
     with open(directory(node) + "engine.json", encoding="utf-8") as f:
         return json.load(f)
 
 
 def members(node):
-    """How many etcds the engine has, as far as the node knows."""
-    return engine(node)["urls"].count("https")
+    """How many etcds the etcd cluster has, as far as the node knows."""
+    return etcd(node)["urls"].count("https")
 
 
 def grown(nodes):
@@ -117,8 +118,8 @@ def etcd_views(nodes):
     for node in nodes:
         for path in glob.glob(node.dir + "/kvstash-sentinel-*[0-9]/*:2"):
             with (contextlib.suppress(OSError, http.client.HTTPException),
-                  contextlib.closing(cluster_engine.Local(path, cluster_engine.ANSWER_S)) as c):
-                answer = cluster_engine.post(c, "/v3/cluster/member/list", {})
+                  contextlib.closing(cluster_etcd.Local(path, cluster_etcd.ANSWER_S)) as c):
+                answer = cluster_etcd.post(c, "/v3/cluster/member/list", {})
                 if "members" in answer:  # a learner refuses
                     views[answer["header"]["member_id"]] = answer["members"]
     return views

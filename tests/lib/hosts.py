@@ -33,9 +33,9 @@ class Host:
         self.place, self.member, self.sentinel = place, Member("kvstash", *lines, place=place), None
         self.read = 0  # so far in the sentinel's log
 
-    def watch(self, leader):
+    def watch(self, primary):
         self.sentinel = Sentinel(
-            leader.member, self.place, own=True,
+            primary.member, self.place, own=True,
             more=["sentinel down-after-milliseconds m %d" % DOWN_MS],
         )  # fmt: skip
 

@@ -20,7 +20,7 @@ class Pod(Member):
 
     def __init__(self, *more):
         self.pages, self.leader_port = harness.free_port(), harness.free_port()
-        self.sentinel_port = sentinels.engine_port()
+        self.sentinel_port = sentinels.etcd_port()
         super().__init__(
             "kvstash",
             "appendonly yes",
@@ -57,9 +57,9 @@ class Pod(Member):
     def sentinel(self, *words):
         return self.ask(self.sentinel_port, "SENTINEL", *words)
 
-    def names(self, leader):
+    def names(self, primary):
         told = self.sentinel("GET-MASTER-ADDR-BY-NAME", NAME)
-        return told is not None and told[1] == b"%d" % leader.port
+        return told is not None and told[1] == b"%d" % primary.port
 
     def stop(self):
         self.process.terminate()
@@ -117,7 +117,7 @@ def wait_until_ready(*group):
         harness.wait_for("%d is ready" % p.port, lambda p=p: p.ready()[0] == 200, READY_S)
 
 
-def leader_of(group):
+def primary_of(group):
     """The one that answers clients, once all sentinels of these servers name it."""
     found = []
 

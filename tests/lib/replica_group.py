@@ -15,7 +15,7 @@ ANSWER_S = 15
 
 
 def is_held(server, *command):
-    """True: there is no answer for a while, or the leader says that it may give none."""
+    """True: there is no answer for a while, or the primary says that it may give none."""
     try:
         with server.connect(timeout=SHORT_S) as c:
             got = c.command(*command)
@@ -95,8 +95,8 @@ class Member:
                 [*enter, self.program, self.file, *options], stdout=out, stderr=out, cwd=self.dir
             )
 
-    def start(self, leader=None, *options):
-        follow = ["--replicaof", leader.address, str(leader.port)] if leader else []
+    def start(self, primary=None, *options):
+        follow = ["--replicaof", primary.address, str(primary.port)] if primary else []
         begun = len(self.server.read_log())
         self.spawn(*follow, *options)
         # workers may answer before the replicator has read kvstash.token
@@ -175,9 +175,9 @@ def wipe(server):
         (shutil.rmtree if os.path.isdir(path) else os.unlink)(path)
 
 
-def follows(member, leader):
+def follows(member, primary):
     facts = facts_of(member)
-    return (facts.get("master_port"), facts.get("master_link_status")) == (str(leader.port), "up")
+    return (facts.get("master_port"), facts.get("master_link_status")) == (str(primary.port), "up")
 
 
 def has_list(member, names):
@@ -186,26 +186,26 @@ def has_list(member, names):
 
 
 def is_told(member, *command):
-    """False: a leader that is deposed at this moment has closed its clients, perhaps before it read
-    the command; or it loads a copy."""
+    """False: a primary that is deposed at this moment has closed its clients, perhaps before it
+    read the command; or it loads a copy."""
     with contextlib.suppress(EOFError, ConnectionError):
         told = member.command(*command)
         return not (isinstance(told, harness.Error) and told.text.startswith("LOADING"))
     return False
 
 
-def wait_for_lease(leader):
-    """A link is up before its follower has acknowledged anything. A client waits for that for 0.7 s
+def wait_for_lease(primary):
+    """A link is up before its replica has acknowledged anything. A client waits for that for 0.7 s
     only, and then gets MASTERDOWN. A server without quorum-members is not waited for."""
-    harness.wait_for("a lease", lambda: facts_of(leader).get("quorum_answers") != "0")
+    harness.wait_for("a lease", lambda: facts_of(primary).get("quorum_answers") != "0")
 
 
-def follow(leader, *members):
+def follow(primary, *members):
     for m in members:
-        order = "REPLICAOF", "127.0.0.1", leader.port
+        order = "REPLICAOF", "127.0.0.1", primary.port
         harness.wait_for("%d takes orders" % m.port, lambda m=m, o=order: is_told(m, *o))
-        harness.wait_for("%d follows" % m.port, lambda m=m: follows(m, leader))
-    wait_for_lease(leader)
+        harness.wait_for("%d follows" % m.port, lambda m=m: follows(m, primary))
+    wait_for_lease(primary)
 
 
 def lead(member):
@@ -243,12 +243,12 @@ def elected(*members):
 
 
 def led(group):
-    """Its members, the leader first, whom the others follow."""
+    """Its members, the primary first, whom the others follow."""
     harness.wait_for("a leader", lambda: any(leads(m) for m in group))
-    leader = next(m for m in group if leads(m))
-    others = [m for m in group if m is not leader]
-    follow(leader, *others)
-    return [leader, *others]
+    primary = next(m for m in group if leads(m))
+    others = [m for m in group if m is not primary]
+    follow(primary, *others)
+    return [primary, *others]
 
 
 def make_group(n, *more):

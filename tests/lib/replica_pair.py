@@ -84,7 +84,7 @@ class Load:
 
 
 class Proxy:
-    """Passes a link on, and cuts it behind so many bytes of the leader's."""
+    """Passes a link on, and cuts it behind so many bytes of the primary's."""
 
     def __init__(self, port):
         self.port, self.after, self.cuts = port, None, 0
@@ -94,57 +94,57 @@ class Proxy:
     def accept(self):
         with contextlib.suppress(OSError):
             while True:
-                follower = self.listener.accept()[0]
-                with contextlib.suppress(OSError), follower, socket.create_connection(
+                replica = self.listener.accept()[0]
+                with contextlib.suppress(OSError), replica, socket.create_connection(
                     ("127.0.0.1", self.port)
-                ) as leader:
-                    self.carry(follower, leader)
+                ) as primary:
+                    self.carry(replica, primary)
 
-    def carry(self, follower, leader):
+    def carry(self, replica, primary):
         while True:
-            for ready in select.select([follower, leader], [], [], 0.05)[0]:
+            for ready in select.select([replica, primary], [], [], 0.05)[0]:
                 data = ready.recv(1 << 16)
                 if not data:
                     return
-                if ready is follower:
-                    leader.sendall(data)
+                if ready is replica:
+                    primary.sendall(data)
                 elif self.after is not None and len(data) >= self.after:
-                    follower.sendall(data[: self.after])
+                    replica.sendall(data[: self.after])
                     self.after = None
                     self.cuts += 1
                     return
                 else:
                     self.after = self.after and self.after - len(data)
-                    follower.sendall(data)
+                    replica.sendall(data)
 
 
-def follow(follower, leader):
-    """The follower follows, and has all that the leader has."""
-    assert follower.command("REPLICAOF", "127.0.0.1", leader.port) in (
+def follow(replica, primary):
+    """The replica follows, and has all that the primary has."""
+    assert replica.command("REPLICAOF", "127.0.0.1", primary.port) in (
         "OK",
         "OK Already connected to specified master",
     )
-    wait_for_all(follower, leader)
+    wait_for_all(replica, primary)
     # A replica serves the keys of a full sync a moment before it has their offset.
-    harness.wait_for("its link", lambda: has_link(follower))
+    harness.wait_for("its link", lambda: has_link(replica))
 
 
-def has_link(follower):
+def has_link(replica):
     with contextlib.suppress(OSError, EOFError):
-        return follower.info("replication").get("master_link_status") == "up"
+        return replica.info("replication").get("master_link_status") == "up"
     return False
 
 
-def wait_for_all(follower, leader):
+def wait_for_all(replica, primary):
     mark = b"%f" % time.monotonic()
-    assert leader.command("SET", "mark", mark) == "OK"
+    assert primary.command("SET", "mark", mark) == "OK"
 
     def has_it():
         with contextlib.suppress(OSError, EOFError):
-            return follower.command("GET", "mark") == mark
+            return replica.command("GET", "mark") == mark
         return False
 
-    harness.wait_for("%s to have what %s has" % (follower.name, leader.name), has_it)
+    harness.wait_for("%s to have what %s has" % (replica.name, primary.name), has_it)
 
 
 def catch_up(replica, primary):
@@ -160,18 +160,18 @@ def catch_up(replica, primary):
 
 
 @contextlib.contextmanager
-def at_rest(leader, *followers):
-    """Within it they have all of the leader's stream, which gets no pings and no deletions of
+def at_rest(primary, *replicas):
+    """Within it they have all of the primary's stream, which gets no pings and no deletions of
     expired keys. So any of them may lead, and the others need no full copy."""
-    assert leader.command("CLIENT", "PAUSE", 1000 * harness.WAIT_S, "WRITE") == "OK"
+    assert primary.command("CLIENT", "PAUSE", 1000 * harness.WAIT_S, "WRITE") == "OK"
     harness.wait_for("equal offsets", lambda: len(
-        {s.info("replication")["master_repl_offset"] for s in (leader, *followers)}) == 1)
+        {s.info("replication")["master_repl_offset"] for s in (primary, *replicas)}) == 1)
     yield
-    assert leader.command("CLIENT", "UNPAUSE") == "OK"
+    assert primary.command("CLIENT", "UNPAUSE") == "OK"
 
 
 def same_data(a, b):
-    """Also when the leader has deleted what has expired."""
+    """Also when the primary has deleted what has expired."""
     try:
         harness.wait_for(
             "equal data", lambda: a.command("DEBUG", "DIGEST") == b.command("DEBUG", "DIGEST")
@@ -225,23 +225,23 @@ def replicator(server):
     return seen[-1]
 
 
-def cut_again_and_again(follower, leader, port, rng, times):
-    """The link to this port of the leader breaks anywhere while clients write: nothing is lost, or
+def cut_again_and_again(replica, primary, port, rng, times):
+    """The link to this port of the primary breaks anywhere while clients write: nothing is lost, or
     copied a second time."""
     proxy = Proxy(port)
-    follower.command("REPLICAOF", "127.0.0.1", proxy.listener.getsockname()[1])
-    wait_for_all(follower, leader)
-    with Load(leader, rest_s=0.01):
+    replica.command("REPLICAOF", "127.0.0.1", proxy.listener.getsockname()[1])
+    wait_for_all(replica, primary)
+    with Load(primary, rest_s=0.01):
         for n in range(times):
             proxy.after = rng.randrange(1, 50000)
             if n % 2:
-                leader.command("SET", "large", "v" * 100000)
+                primary.command("SET", "large", "v" * 100000)
             harness.wait_for("a cut", lambda n=n: proxy.cuts > n)
-            wait_for_all(follower, leader)  # else the next cut is in the same large value
-    wait_for_all(follower, leader)
-    same_data(leader, follower)
-    assert full_copies(leader) == 1, "%d full copies" % full_copies(leader)
-    follower.command("REPLICAOF", "NO", "ONE")
+            wait_for_all(replica, primary)  # else the next cut is in the same large value
+    wait_for_all(replica, primary)
+    same_data(primary, replica)
+    assert full_copies(primary) == 1, "%d full copies" % full_copies(primary)
+    replica.command("REPLICAOF", "NO", "ONE")
     proxy.listener.close()
 
 

@@ -6,7 +6,7 @@ import harness
 import replica_tls
 
 ALL = ("FLUSHALL",), ("FUNCTION", "FLUSH"), ("CONFIG", "RESETSTAT")
-# Cases count full copies. A follower needs none, however late a busy machine lets it come back;
+# Cases count full copies. A replica needs none, however late a busy machine lets it come back;
 BACKLOG = "--repl-backlog-size", "100mb"
 # nor does a redis-server that changes places with it: CLIENT PAUSE does not stop its pings.
 NO_PINGS = "--repl-ping-replica-period", 3600

@@ -12,7 +12,7 @@ import tls_parts
 
 class Servers(contextlib.ExitStack):
     """Each has a tls_port, and shows the certificate "server" to its clients and "client" to its
-    leader."""
+    primary."""
 
     def __init__(self):
         super().__init__()
@@ -24,7 +24,7 @@ class Servers(contextlib.ExitStack):
             self.ca.issue(name)
 
     def shows(self, name):
-        """The options by which a server shows its leader this certificate."""
+        """The options by which a server shows its primary this certificate."""
         files = ("cert", "crt"), ("key", "key")
         return [
             word
@@ -62,17 +62,17 @@ class Servers(contextlib.ExitStack):
             server.command("REPLICAOF", "NO", "ONE")
 
 
-def point(follower, leader):
-    """The follower is told to follow, over TLS."""
-    assert follower.command("REPLICAOF", "127.0.0.1", leader.tls_port) == "OK"
+def point(replica, primary):
+    """The replica is told to follow, over TLS."""
+    assert replica.command("REPLICAOF", "127.0.0.1", primary.tls_port) == "OK"
 
 
-def follow(follower, leader):
-    point(follower, leader)
-    pair.wait_for_all(follower, leader)
+def follow(replica, primary):
+    point(replica, primary)
+    pair.wait_for_all(replica, primary)
 
 
-def links(leader):
-    """What CLIENT LIST tells of each follower."""
-    lines = leader.command("CLIENT", "LIST", "TYPE", "replica").decode().splitlines()
+def links(primary):
+    """What CLIENT LIST tells of each replica."""
+    lines = primary.command("CLIENT", "LIST", "TYPE", "replica").decode().splitlines()
     return [dict(word.split("=", 1) for word in line.split(" ")) for line in lines]

@@ -10,11 +10,11 @@ import tempfile
 import threading
 import time
 
-import cluster_engine  # noqa: E402
+import cluster_etcd  # noqa: E402
 import harness  # noqa: E402
 
 NAME = "m"
-DOWN_MS = 2000  # less, and sentinels of a busy machine change leaders again and again
+DOWN_MS = 2000  # less, and sentinels of a busy machine change primaries again and again
 ANSWER_S = 15
 ASK_S = 0.1  # from one question of the clients to the sentinels to the next
 OWN = os.environ.get(
@@ -33,7 +33,7 @@ def fail_for_reports():
         os._exit(1)
 
 
-def engine_port():
+def etcd_port():
     """A free one whose neighbour 1000 higher is free, too. No other test gets or tries either."""
     while True:
         port = harness.free_port(20000)
@@ -53,7 +53,7 @@ class Etcd:
     """One that the test runs, for the directive `engine`."""
 
     def __init__(self):
-        self.port, self.dir = engine_port(), None
+        self.port, self.dir = etcd_port(), None
         self.start()
 
     def start(self):
@@ -90,7 +90,7 @@ class Place:
 class Sentinel:
     """own: a kvstash-sentinel. more: further lines of its file."""
 
-    def __init__(self, leader, place=None, own=False, more=()):
+    def __init__(self, primary, place=None, own=False, more=()):
         self.server, self.place, self.own = harness.Redis(), place, own
         self.dir = self.server.dir
         self.port = 26379 if place else harness.free_port()
@@ -103,11 +103,11 @@ class Sentinel:
                 "sentinel down-after-milliseconds %s %d\nsentinel failover-timeout %s 3000\n"
                 % (
                     *(self.port, self.address, self.dir, self.dir),
-                    *(NAME, leader.address, leader.port, NAME, DOWN_MS, NAME),
+                    *(NAME, primary.address, primary.port, NAME, DOWN_MS, NAME),
                 )
             )
             if own:
-                f.write("engine-port %d\n" % (27379 if place else engine_port()))
+                f.write("engine-port %d\n" % (27379 if place else etcd_port()))
             f.writelines(line + "\n" for line in more)
         with open(file, encoding="utf-8") as f:
             self.first = f.read()  # it writes what it learns into its file
@@ -151,32 +151,33 @@ class Sentinel:
         facts = dict(zip(master[::2], master[1::2]))
         return facts[b"num-other-sentinels"] == b"2" and facts[b"num-slaves"] == b"2"
 
-    def leader(self):
+    def primary(self):
         """Its address and port."""
         host, port = self.command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", NAME)
         return host.decode(), int(port)
 
     def can_change(self, usable=""):
-        """Could the leader be changed now, by so many sentinels?"""
+        """Could the primary be changed now, by so many sentinels?"""
         with contextlib.suppress(OSError, EOFError):
             said = self.command("SENTINEL", "CKQUORUM", NAME)
             return isinstance(said, str) and said.startswith("OK %s" % usable)
         return False
 
     def votes(self):
-        """Its etcd does, in the engine."""
+        """Its etcd does, in the etcd cluster."""
         texts = ("is now a voting member", "creating an etcd cluster")
         in_older_releases = ("votes now", "founds an engine")
         return any(text in self.log() for text in texts + in_older_releases)
 
     def names(self, member):
-        """Does it answer, and call this one the leader?"""
+        """Does it answer, and call this one the primary?"""
         with contextlib.suppress(OSError, EOFError):
-            return self.leader() == member.at
+            return self.primary() == member.at
         return False
 
     def fail_over(self):
-        """It changes the leader. It may have to end another change first, or to hear the engine."""
+        """It changes the primary. It may have to end another change first, or to hear the etcd
+        cluster."""
         words = "SENTINEL", "FAILOVER", NAME
         harness.wait_for("it takes the order", lambda: self.command(*words) == "OK")
 
@@ -185,18 +186,18 @@ class Sentinel:
         self.process.wait(harness.STOP_S)
 
     def master(self):
-        """All that it says about the leader."""
+        """All that it says about the primary."""
         fields = self.command("SENTINEL", "MASTER", NAME)
         return {k.decode(): v.decode() for k, v in zip(fields[::2], fields[1::2])}
 
     def folder(self):
-        """With what concerns its engine."""
+        """With what concerns its etcd cluster."""
         return "%s/kvstash-sentinel-%d/" % (self.dir, self.port)
 
     def ask_etcd(self, path, question):
         """The one that it has started."""
         own = self.folder() + self.command("SENTINEL", "MYID").decode()
-        return cluster_engine.ask(own, "", path, question)
+        return cluster_etcd.ask(own, "", path, question)
 
     def log(self):
         """Empty: it has just been started."""
@@ -235,13 +236,13 @@ class Writer(threading.Thread):
             try:
                 if time.monotonic() - asked > ASK_S:  # the old one may go on leading
                     sentinel = self.sentinels[n // self.step % len(self.sentinels)]
-                    leader, asked = sentinel.leader(), time.monotonic()
-                    if c is not None and c.leader != leader:
+                    primary, asked = sentinel.primary(), time.monotonic()
+                    if c is not None and c.primary != primary:
                         c.close()
                         c = None
                 if c is None:
-                    c = harness.Connection(leader[1], timeout=1, address=leader[0])
-                    c.leader = leader
+                    c = harness.Connection(primary[1], timeout=1, address=primary[0])
+                    c.primary = primary
                 if c.command("SADD", "numbers", n) == 1:
                     self.acknowledged.append(n)
                     if c.command("SET", self.key, n) == "OK":
@@ -285,40 +286,40 @@ class Reader(threading.Thread):
 
 
 def name_another(sentinels, old):
-    """Do all call another server the leader? One that does not know yet closes the connection."""
+    """Do all call another server the primary? One that does not know yet closes the connection."""
     try:
-        return all(s.leader() != old.at for s in sentinels)
+        return all(s.primary() != old.at for s in sentinels)
     except (OSError, EOFError):
         return False
 
 
 def settle(members, sentinels, old=None):
-    """All follow the leader that the sentinels name, which is another one than the old one."""
+    """All follow the primary that the sentinels name, which is another one than the old one."""
 
     def done():
         try:
-            leaders = {s.leader() for s in sentinels}
+            primaries = {s.primary() for s in sentinels}
             roles = [m.command("ROLE") for m in members]
         except (OSError, EOFError):
             return False
-        followers = [r for r in roles if r[0] == b"slave" and r[3] == b"connected"]
+        replicas = [r for r in roles if r[0] == b"slave" and r[3] == b"connected"]
         return (
-            len(leaders) == 1
-            and not (old and old.at in leaders)
-            and len(followers) == 2
-            and all((r[1].decode(), r[2]) in leaders for r in followers)
+            len(primaries) == 1
+            and not (old and old.at in primaries)
+            and len(replicas) == 2
+            and all((r[1].decode(), r[2]) in primaries for r in replicas)
         )
 
     harness.wait_for("one leader that the others follow", done)
-    return next(m for m in members if m.at == sentinels[0].leader())
+    return next(m for m in members if m.at == sentinels[0].primary())
 
 
-def lost(writers, leader):
-    """Numbers that were acknowledged, and that the leader has not. They are forgotten."""
+def lost(writers, primary):
+    """Numbers that were acknowledged, and that the primary has not. They are forgotten."""
     told = [n for w in writers for n in list(w.acknowledged)]
-    # its followers are connected before it has a lease
-    harness.wait_for("it answers", lambda: isinstance(leader.command("SCARD", "numbers"), int))
-    with leader.connect() as c:
+    # its replicas are connected before it has a lease
+    harness.wait_for("it answers", lambda: isinstance(primary.command("SCARD", "numbers"), int))
+    with primary.connect() as c:
         have = {int(x) for x in c.command("SMEMBERS", "numbers")}
     missing = [n for n in told if n not in have]
     for w in writers:

@@ -14,7 +14,7 @@
 static inline size_t
 tls_raw_seal(struct tls_records *r, const void *inner, size_t n, unsigned char *to)
 {
-    struct tls_way *w = &r->out;
+    struct tls_direction *w = &r->out;
     unsigned char nonce[12];
     const unsigned char head[5] = {
         23, 3, 3, (unsigned char)((n + 16) >> 8), (unsigned char)(n + 16)};

@@ -112,29 +112,29 @@ class Group:
         return [replica_group.elected(*(m for m in self.servers if m.process.poll() is None))]
 
     def settle(self):
-        (leader,) = self.primaries()
-        replica_group.follow(leader, *(m for m in self.servers if m is not leader))
+        (primary,) = self.primaries()
+        replica_group.follow(primary, *(m for m in self.servers if m is not primary))
         harness.wait_for("all count for the majority", lambda: all(
             replica_group.facts_of(m).get("quorum_may_lack_writes") == "0" for m in self.servers))
 
     def other(self):
-        (leader,) = self.primaries()
-        return leader, random.choice([m for m in self.servers if m is not leader])
+        (primary,) = self.primaries()
+        return primary, random.choice([m for m in self.servers if m is not primary])
 
     def fail_over(self, _check):
         replica_group.lead(self.other()[1])
 
     def kill_primary(self, check, loses_disk=False):
-        leader, heir = self.other()
-        leader.kill()
+        primary, heir = self.other()
+        primary.kill()
         replica_group.lead(heir)
         check()
         if loses_disk or random.random() < 0.5:
-            leader.forget()
-        for name in set(os.listdir(leader.dir)) - {"server.conf", "log"} if loses_disk else ():
-            path = os.path.join(leader.dir, name)
+            primary.forget()
+        for name in set(os.listdir(primary.dir)) - {"server.conf", "log"} if loses_disk else ():
+            path = os.path.join(primary.dir, name)
             (shutil.rmtree if os.path.isdir(path) else os.unlink)(path)
-        leader.start()
+        primary.start()
 
     def lose_disk(self, check):
         self.kill_primary(check, loses_disk=True)

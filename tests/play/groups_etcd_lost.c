@@ -149,17 +149,17 @@ lose_half_an_etcd(bool restarts)
     }
 }
 
-Test(groups_lost, half_an_engine_dies_with_the_leader)
+Test(groups_lost, half_an_etcd_dies_with_the_primary)
 {
     lose_half_an_etcd(false);
 }
 
-Test(groups_lost, half_an_engine_dies_and_the_other_half_is_restarted)
+Test(groups_lost, half_an_etcd_dies_and_the_other_half_is_restarted)
 {
     lose_half_an_etcd(true);
 }
 
-Test(groups_lost, half_an_engine_dies_with_the_leader_of_voting_servers)
+Test(groups_lost, half_an_etcd_dies_with_the_primary_of_voting_servers)
 {
     servers_vote = true;
     lose_half_an_etcd(false);
@@ -167,7 +167,7 @@ Test(groups_lost, half_an_engine_dies_with_the_leader_of_voting_servers)
 
 /* The network splits just when etcd gets its third member. One side has the first and third members
  * and the primary. The other has the second member, a new sentinel and the replicas. */
-Test(groups_lost, an_engine_grows_and_its_second_member_is_cut_off)
+Test(groups_lost, an_etcd_grows_and_its_second_member_is_cut_off)
 {
     while (next_seed()) {
         begin_third_member();
@@ -302,7 +302,7 @@ Test(groups_lost, leases_are_no_longer_than_servers_take)
 }
 
 /* Leases get longer and shorter while etcd clusters are lost and primaries are cut off. */
-Test(groups_lost, leases_change_while_engines_are_lost)
+Test(groups_lost, leases_change_while_etcds_are_lost)
 {
     while (next_seed())
         for (int round = 0; round < ROUNDS; round++) {

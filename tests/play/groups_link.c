@@ -24,7 +24,7 @@ accepts_primary(int i, int k)
         return !server_needs_lease(x);
     promise_hear_replica(&primary->v, x->v.promised, servers_vote, now);
     const struct promise_offer offer = {.token = promise_token(&primary->v),
-        .leads = primary->v.leads != 0,
+        .is_primary = primary->v.primary_token != 0,
         .serves = lease_state_lasts(&primary->v, now),
         .votes = servers_vote};
     if (promise_judge(&x->v, &offer) != PROMISE_REPLICATE)
@@ -62,8 +62,8 @@ replicate(int i)
     writes_copy(i, is_new);
     x->content = primary->content;
     const struct votes_store disk = server_disk(x);
-    if (primary->v.leads != 0 && !x->redis)
-        data_token_hear(&disk, primary->v.leads, true);
+    if (primary->v.primary_token != 0 && !x->redis)
+        data_token_hear(&disk, primary->v.primary_token, true);
     if (promise_acknowledge(&x->v, servers_vote, false, play_clock(SERVER(i))))
         x->acked = primary->pings;
 }
@@ -116,7 +116,7 @@ servers_tick(void)
             x->offset += WRITES;
             writes_add(i);
         }
-        if (server_runs(i) && x->v.leads != 0)
+        if (server_runs(i) && x->v.primary_token != 0)
             renew_lease(i);
         writes_confirm(i);
     }

@@ -64,7 +64,7 @@ expect_replicas(void)
 
 /* The sentinel's connections to the primary may just have been closed, as happens at a
  * promotion. */
-Test(groups_mixed, redis_servers_lose_no_write_when_their_leader_is_changed_by_order)
+Test(groups_mixed, redis_servers_lose_no_write_when_their_primary_is_changed_by_order)
 {
     while (next_group(true, 0)) {
         servers[0].redis = servers[1].redis = true;
@@ -83,7 +83,7 @@ Test(groups_mixed, redis_servers_lose_no_write_when_their_leader_is_changed_by_o
 
 /* The chosen replica has caught up, but gets its promotion only after the first pause of writes
  * would have ended. */
-Test(groups_mixed, redis_servers_lose_no_write_when_the_next_leader_stands_still)
+Test(groups_mixed, redis_servers_lose_no_write_when_the_next_primary_stands_still)
 {
     while (next_group(true, 0)) {
         struct group *g = sentinels[0].groups;
@@ -142,7 +142,7 @@ Test(groups_mixed, a_planned_failover_waits_for_the_replica_that_will_lead)
 
 /* ---- an upgrade of the sentinels ------------------------------------------------------------- */
 
-Test(groups_mixed, sentinels_are_upgraded_one_by_one_while_leaders_die)
+Test(groups_mixed, sentinels_are_upgraded_one_by_one_while_primaries_die)
 {
     while (next_group(false, 0)) {
         play_run_ms(BEGIN_MS);
@@ -196,12 +196,12 @@ lose_primary_with_new_sentinel(void)
     }
 }
 
-Test(groups_mixed, a_sentinel_has_just_come_when_the_leader_dies)
+Test(groups_mixed, a_sentinel_has_just_come_when_the_primary_dies)
 {
     lose_primary_with_new_sentinel();
 }
 
-Test(groups_mixed, a_sentinel_of_a_given_engine_has_just_come_when_the_leader_dies)
+Test(groups_mixed, a_sentinel_of_a_given_etcd_has_just_come_when_the_primary_dies)
 {
     etcd_is_external = true;
     lose_primary_with_new_sentinel();
@@ -224,7 +224,7 @@ Test(groups_mixed, servers_are_emptied_one_after_the_other)
 }
 
 /* Sentinels find a moved replica in its primary's INFO, and can then promote it. */
-Test(groups_mixed, followers_get_new_addresses)
+Test(groups_mixed, replicas_get_new_addresses)
 {
     while (next_group(false, BEGIN_MS)) {
         for (int i = 1; i < SERVERS; i++) {
@@ -242,7 +242,7 @@ Test(groups_mixed, followers_get_new_addresses)
 
 /* The primaries move in turn, as when machines are replaced. Sentinels know only the old address,
  * and nobody else informs the moved server of the failover. */
-Test(groups_mixed, leaders_get_new_addresses)
+Test(groups_mixed, primaries_get_new_addresses)
 {
     while (next_group(false, BEGIN_MS))
         for (int n = 0; n < SERVERS; n++) {
@@ -348,7 +348,7 @@ lose_first_primary(bool redis)
 }
 
 /* The third server has no vote, or there is none. */
-Test(groups_mixed, the_leader_dies_before_its_first_lease)
+Test(groups_mixed, the_primary_dies_before_its_first_lease)
 {
     lose_first_primary(true);
 }
@@ -360,7 +360,7 @@ Test(groups_mixed, one_of_two_servers_dies_before_its_first_lease)
 }
 
 /* The primary dies during its first lease, before any replica has received its token. */
-Test(groups_mixed, the_leader_dies_with_its_first_lease)
+Test(groups_mixed, the_primary_dies_with_its_first_lease)
 {
     while (next_group(false, 0)) {
         play_run_ms(500);

@@ -84,10 +84,10 @@ expect_primary(int i, int64_t within_ms)
 {
     EXPECT(world_wait_primary(within_ms) >= 0, "nobody leads");
     EXPECT(world_primary() == i, "older data have won");
-    const uint64_t token = servers[i].v.leads;
+    const uint64_t token = servers[i].v.primary_token;
     play_run_ms(DOWN_AFTER_MS);
     EXPECT(world_primary() == i && world_split_brain == 0, "the election was reversed");
-    EXPECT(shard_nodes || servers[i].v.leads == token, "a second election has followed");
+    EXPECT(shard_nodes || servers[i].v.primary_token == token, "a second election has followed");
 }
 
 static void

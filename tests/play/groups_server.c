@@ -114,7 +114,7 @@ reset_role(struct server *x, int role)
     x->role = role;
     x->follows = role >= 0 ? server_port(role) : 0;
     snprintf(x->primary_host, sizeof x->primary_host, "%s", role >= 0 ? server_host(role) : "?");
-    x->v.leads = x->acked = 0;
+    x->v.primary_token = x->acked = 0;
     x->v.lease_ns = 0;
     x->linked = false;
     x->down = play_now;
@@ -292,9 +292,9 @@ put_state(int i, char *text)
         "\r\nled:%" PRIu64 "\r\nrole:%s\r\ndata:%" PRIu64 "\r\noffset:%" PRIu64
         "\r\ncomplete:%d\r\nlease_ms:%" PRId64 "\r\nlasts_ms:%" PRId64 "\r\nclock_ns:%" PRId64
         "\r\npriority:%d\r\nvotes:%d\r\nengine:%s\r\n",
-        x->run_id, x->disk.managed, a.promised, a.leads, a.led, role, a.data, a.offset, a.complete,
-        lease_state_lasts(&x->v, now) ? (x->v.lease_ns - now) / MS : 0, (int64_t)a.lasts_ms, now,
-        priority_of(x), servers_vote, x->disk.memory.etcd);
+        x->run_id, x->disk.managed, a.promised, a.primary_token, a.last_primary_token, role, a.data,
+        a.offset, a.complete, lease_state_lasts(&x->v, now) ? (x->v.lease_ns - now) / MS : 0,
+        (int64_t)a.lasts_ms, now, priority_of(x), servers_vote, x->disk.memory.etcd);
     size_t n = strlen(text);
     snprintf(text + n, TEXT - n,
         "members:%s\r\nfrom_files:%d\r\nends:%d\r\nengine_at:%s\r\nsilent_ms:%" PRId64
@@ -364,7 +364,7 @@ hold(struct server *x, uint64_t token)
         x->down = x->linked ? play_now : x->down;
         x->linked = false;
     }
-    if (x->role == PRIMARY && x->v.leads != token)
+    if (x->role == PRIMARY && x->v.primary_token != token)
         reset_role(x, ALONE);
 }
 
@@ -376,8 +376,8 @@ take_role(int i, char *const argv[], char *text)
     uint64_t token = strtoull(argv[2], NULL, 10);
     const char *what = argv[3];
     const struct promise_order order = {.token = token,
-        .promotes = strcmp(what, "LEAD") == 0 && x->v.leads != token,
-        .adopts = strcmp(what, "ADOPT") == 0 && x->v.leads != token,
+        .promotes = strcmp(what, "LEAD") == 0 && x->v.primary_token != token,
+        .adopts = strcmp(what, "ADOPT") == 0 && x->v.primary_token != token,
         .held = x->held,
         .is_primary = x->role == PRIMARY};
     if (promise_check_order(&x->v, &order) != PROMISE_OBEY)
@@ -514,12 +514,12 @@ server_run_command(int i, int argc, char *const argv[], char *text)
         x->paused = play_now + atoi(argv[2]) * MS, x->pauser = play_actor;
     if (strcmp(command, "CLIENT") == 0 && strcmp(argv[1], "UNPAUSE") == 0)
         x->paused = 0;
-    bool leads = strcmp(command, "SLAVEOF") == 0 && strcmp(argv[1], "NO") == 0;
-    if (x->unlisted && leads)
+    bool promotes = strcmp(command, "SLAVEOF") == 0 && strcmp(argv[1], "NO") == 0;
+    if (x->unlisted && promotes)
         x->zero_priority = true;
-    else if (leads && servers_vote)
+    else if (promotes && servers_vote)
         x->order += x->role != PRIMARY;
-    else if (leads && !x->disk.managed)
+    else if (promotes && !x->disk.managed)
         promote_unmanaged(x);
     else if (strcmp(command, "SLAVEOF") == 0 && !x->disk.managed)
         reset_role(x, server_at(atoi(argv[2])));

@@ -27,7 +27,7 @@ facts_of(int i)
         .random = play_random(),
         .run_id = x->run_id,
         .list = &voters,
-        .wish = voters.text,
+        .desired = voters.text,
         .role = x->role == ALONE ? ELECTOR_ALONE : ELECTOR_REPLICA,
         .promised = x->v.promised,
         .order = x->order,

@@ -76,7 +76,8 @@ void
 writes_confirm(int i)
 {
     const struct server *x = &servers[i];
-    if (!writes.are_played || !server_answers(i) || x->v.data != x->v.leads || !x->disk.managed)
+    if (!writes.are_played || !server_answers(i) || x->v.data != x->v.primary_token ||
+        !x->disk.managed)
         return;
     const uint64_t offset = in_sync_confirmed(&x->list.nodes, writes_node_id(i), acked_by, x);
     if (offset == 0)
@@ -97,7 +98,7 @@ writes_copy(int i, bool is_new)
     struct server *x = &servers[i];
     const struct server *primary = &servers[x->role];
     unsigned last = primary->write;
-    const bool may_lag = !is_new && x->v.complete && x->v.data == primary->v.leads;
+    const bool may_lag = !is_new && x->v.complete && x->v.data == primary->v.primary_token;
     for (unsigned n = 0; may_lag && n < x->lag && last > x->write; n++)
         last = tree[last].parent;
     if (is_new && !shard_nodes && (x->v.from_files || !x->v.complete))

@@ -132,7 +132,7 @@ judge_answers(int i)
 {
     struct history log = group.server[i].log;
     tally.primaries++;
-    trace("%d answers clients under %" PRIu64, i, group.server[i].v.leads);
+    trace("%d answers clients under %" PRIu64, i, group.server[i].v.primary_token);
     if (!judge_has(log)) {
         judge_fail(&tally.lost, "%" PRId64 " confirmed writes are gone%s",
             confirmed.end - history_shared(log, confirmed),

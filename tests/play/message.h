@@ -8,7 +8,7 @@
 #include "lib/topology/promise.h"
 
 enum message_kind {
-    MESSAGE_LIST,   /* an operator writes `wish` into a server's configuration */
+    MESSAGE_LIST,   /* an operator writes `desired` into a server's configuration */
     MESSAGE_BACK,   /* a dead server starts again */
     MESSAGE_HELLO,  /* a replica opens a link: REPLCONF kvstash-token */
     MESSAGE_OFFER,  /* the reply */
@@ -27,16 +27,16 @@ struct message {
     int64_t until;        /* it is not tried again after this time */
     enum message_kind kind;
     int from, to;
-    unsigned life;          /* the receiver's process; a later one does not get the message */
-    uint64_t link;          /* the connection */
-    uint64_t token;         /* all but ACK and ANSWER */
-    uint64_t id;            /* the ID of the sender's group */
-    unsigned members, wish; /* its list in force, and its quorum-members */
-    struct history log;     /* OFFER, STREAM, ACK, FETCH, GIVE */
+    unsigned life;             /* the receiver's process; a later one does not get the message */
+    uint64_t link;             /* the connection */
+    uint64_t token;            /* all but ACK and ANSWER */
+    uint64_t id;               /* the ID of the sender's group */
+    unsigned members, desired; /* its list in force, and its quorum-members */
+    struct history log;        /* OFFER, STREAM, ACK, FETCH, GIVE */
     uint64_t handover; /* STREAM: the primary's request. ACK: the places that the replica reaches */
     bool ordered;      /* ASK */
     unsigned place;    /* ASK, ANSWER: of the asked member in the candidate's list */
-    int64_t wish_since_ms;             /* SYNC */
+    int64_t desired_since_ms;          /* SYNC */
     struct membership_version version; /* OFFER, SYNC: of the primary's list */
     struct promise_offer offer;        /* OFFER */
     struct votes_answer answer;        /* ANSWER */

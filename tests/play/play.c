@@ -175,7 +175,7 @@ newest_primary(void)
     int newest = -1;
     for (int i = 0; i < group.n; i++)
         if (group.server[i].role == PRIMARY && is_seen(i) &&
-            (newest < 0 || group.server[i].v.leads > group.server[newest].v.leads))
+            (newest < 0 || group.server[i].v.primary_token > group.server[newest].v.primary_token))
             newest = i;
     return newest;
 }
@@ -267,8 +267,8 @@ deliver(const struct message *m)
     const struct voter *x = &group.server[m->to];
     if (m->kind == MESSAGE_BACK && x->dead)
         start(m->to);
-    if (m->kind == MESSAGE_LIST && m->wish == group.members)
-        voter_set_members(m->to, m->wish);
+    if (m->kind == MESSAGE_LIST && m->desired == group.members)
+        voter_set_members(m->to, m->desired);
     if (m->kind <= MESSAGE_BACK || m->life != x->life || x->dead)
         return true;
     if (x->stopped || !world_hears(m->from, m->to))
@@ -775,7 +775,7 @@ strangers(int primary)
         bool has_lost_disk = x->dead && x->comes == WITH_NOTHING; /* v is cleared at its start */
         bool lacks_id = has_lost_disk || x->v.list.id == 0 || are_foreign(i, primary) ||
             is_left_behind(i, primary);
-        set |= lacks_id && __builtin_popcount(x->wish & group.former) < 2 ? 1u << i : 0;
+        set |= lacks_id && __builtin_popcount(x->desired & group.former) < 2 ? 1u << i : 0;
     }
     return set & group.members & ~group.former;
 }
@@ -803,7 +803,7 @@ change_list(void)
         shrink_with_new_disks();
         return;
     }
-    if (((next & group.former) >> who & 1) && group.server[who].wish != next && odds(20)) {
+    if (((next & group.former) >> who & 1) && group.server[who].desired != next && odds(20)) {
         expect_list(1u << who | strangers(primary));
         return;
     }
@@ -818,8 +818,8 @@ change_list(void)
     }
     for (int i = 0; i < group.n; i++)
         if (is_member(i) || i == primary)
-            world_send_later(MESSAGE_LIST, i, between(0, odds(50) ? SECOND : 10 * SECOND))->wish =
-                next;
+            world_send_later(MESSAGE_LIST, i, between(0, odds(50) ? SECOND : 10 * SECOND))
+                ->desired = next;
 }
 
 /* The primary stops while all sentinels are down. */
@@ -924,7 +924,7 @@ split_by_list(void)
 {
     for (int a = 0; a < group.n; a++)
         for (int b = 0; b < group.n; b++)
-            world_cut(a, b, group.server[a].wish != group.server[b].wish);
+            world_cut(a, b, group.server[a].desired != group.server[b].desired);
     for (int i = 0; i < group.n; i++)
         if (is_member(i) && odds(30))
             voter_order(i);
@@ -1014,7 +1014,7 @@ is_outranked_from_outside(int primary)
 {
     for (int i = 0; i < group.n; i++)
         if (voter_runs(i) && group.server[i].v.list.version.token == 0 &&
-            group.server[i].v.promised > group.server[primary].v.leads)
+            group.server[i].v.promised > group.server[primary].v.primary_token)
             return true;
     return false;
 }

@@ -160,7 +160,7 @@ is_connected(const struct tool *t)
 {
     const struct voter *primary = &group.server[t->primary];
     return t->step > LOOKS && !primary->dead && primary->life == t->life &&
-        primary->v.leads == t->token;
+        primary->v.primary_token == t->token;
 }
 
 static bool
@@ -183,7 +183,7 @@ decide(int i)
         .receipts = now->receipts,
         .served_s = -1};
     for (int k = 0; k < group.n; k++) {
-        if (!reaches(i, k) || (k != t->primary && !(group.server[i].wish >> k & 1)))
+        if (!reaches(i, k) || (k != t->primary && !(group.server[i].desired >> k & 1)))
             continue;
         g.served_s = served_s(k) > g.served_s ? served_s(k) : g.served_s;
         g.spent |= !tools[k].undecided && tools[k].order.argument == t->order.argument;
@@ -246,7 +246,7 @@ look_for_primary(int i)
     if (primary == group.n)
         return;
     t->primary = primary;
-    t->token = group.server[primary].v.leads;
+    t->token = group.server[primary].v.primary_token;
     t->life = group.server[primary].life;
     const enum backup_verdict verdict = i == OPERATOR ? BACKUP_COUNTS : decide(i);
     if (verdict == BACKUP_SPENT || verdict == BACKUP_LATE)

@@ -79,7 +79,7 @@ void agent_run_command(int i, struct question *q);
 bool agent_releases(int i, int slot, int group, bool offers);
 int64_t agents_fencing_counter(void); /* the fencing counter of the cluster map in etcd */
 /* Records the group's primary in etcd. Returns its token. */
-uint64_t agents_set_primary(int group, int leads);
+uint64_t agents_set_primary(int group, int primary_node);
 
 /* ---- slots_servers.c ---- */
 

@@ -121,15 +121,15 @@ poll_etcd(struct agent *a)
 }
 
 uint64_t
-agents_set_primary(int group, int leads)
+agents_set_primary(int group, int primary_node)
 {
     static uint64_t epoch;
     char key[sizeof GROUP_KEY + SENTINEL_ID], ip[INET6_ADDRSTRLEN];
     snprintf(key, sizeof key, GROUP_KEY "%s", node_id(group));
-    snprintf(ip, sizeof ip, "10.0.0.%d", leads + 1);
+    snprintf(ip, sizeof ip, "10.0.0.%d", primary_node + 1);
     etcd_put(etcd, key,
-        needed(json_pack("{s:s,s:i,s:I,s:s}", "host", ip, "port", SERVER_PORT + leads, "epoch",
-            (json_int_t)++epoch, "by", node_id(leads))));
+        needed(json_pack("{s:s,s:i,s:I,s:s}", "host", ip, "port", SERVER_PORT + primary_node,
+            "epoch", (json_int_t)++epoch, "by", node_id(primary_node))));
     return epoch;
 }
 

@@ -51,7 +51,7 @@ begin(void)
     play_traces = getenv("PLAY_TELLS") != NULL;
     world_begin(seed);
     play_run_ms(BEGIN_MS);
-    cr_assert(server_answers(0) && servers[0].v.leads,
+    cr_assert(server_answers(0) && servers[0].v.primary_token,
         "seed %lu: the new group has no leader with a "
         "lease",
         (unsigned long)seed);
@@ -119,7 +119,7 @@ restart_servers(unsigned back, enum kept kept)
     }                                                                                              \
     static void name(void)
 
-PLAY(the_leader_dies)
+PLAY(the_primary_dies)
 {
     server_end(0);
     play_run_ms(100);
@@ -128,7 +128,7 @@ PLAY(the_leader_dies)
 
 /* The restarted server briefly reports that it is not the primary, which causes one failover. There
  * must be no second one. */
-PLAY(a_leader_restarts_and_is_replaced_once)
+PLAY(a_primary_restarts_and_is_replaced_once)
 {
     server_end(0);
     play_run_ms(play_between(100, 2500));
@@ -136,9 +136,9 @@ PLAY(a_leader_restarts_and_is_replaced_once)
     play_run_ms(100);
     expect_primary(SOON_MS);
     int primary = world_primary();
-    uint64_t token = servers[primary].v.leads;
+    uint64_t token = servers[primary].v.primary_token;
     play_run_ms(20000);
-    cr_assert(world_primary() == primary && servers[primary].v.leads == token,
+    cr_assert(world_primary() == primary && servers[primary].v.primary_token == token,
         "seed %lu: server %d led, and then %d", (unsigned long)seed, primary, world_primary());
 }
 
@@ -154,7 +154,7 @@ repointing_sentinel(void)
 
 /* This happens when another sentinel adds a server to the record. A real primary would step down if
  * a replica had a higher token than its own. */
-PLAY(the_record_gets_a_new_token_before_a_follower_is_told)
+PLAY(the_record_gets_a_new_token_before_a_replica_is_told)
 {
     for (int i = 0; i < FIRST_SENTINELS; i++)
         sentinels[i].groups->parallel_syncs = 0; /* no replica is reconfigured yet */
@@ -169,8 +169,8 @@ PLAY(the_record_gets_a_new_token_before_a_follower_is_told)
     reconf_replicas(g);
     for (int ms = 0; ms < SOON_MS && servers[other].role != primary; ms++)
         play_run_ms(1);
-    cr_assert(
-        servers[other].role == primary && servers[other].disk.promised <= servers[primary].v.leads,
+    cr_assert(servers[other].role == primary &&
+            servers[other].disk.promised <= servers[primary].v.primary_token,
         "seed %lu: the follower was not told, or with a token that its leader lacks",
         (unsigned long)seed);
 }
@@ -204,7 +204,7 @@ PLAY(all_restart_and_the_sentinels_have_new_disks)
     expect_replicas(DATA_FIRST);
 }
 
-PLAY(all_restart_and_a_follower_stays_away)
+PLAY(all_restart_and_a_replica_stays_away)
 {
     end_sentinels(0, FIRST_SENTINELS);
     restart_servers(3, KEPT_FILES);
@@ -212,7 +212,7 @@ PLAY(all_restart_and_a_follower_stays_away)
     expect_primary(START_MS + 10000);
 }
 
-PLAY(all_restart_and_the_leader_stays_away)
+PLAY(all_restart_and_the_primary_stays_away)
 {
     end_sentinels(0, FIRST_SENTINELS);
     restart_servers(6, KEPT_FILES);
@@ -230,7 +230,7 @@ PLAY(new_sentinels_know_only_a_server_that_never_returns)
     expect_replicas(DATA_FIRST);
 }
 
-PLAY(all_sentinels_are_replaced_and_later_the_leader_dies)
+PLAY(all_sentinels_are_replaced_and_later_the_primary_dies)
 {
     end_sentinels(0, FIRST_SENTINELS);
     start_sentinels(0, FIRST_SENTINELS, true);
@@ -241,7 +241,7 @@ PLAY(all_sentinels_are_replaced_and_later_the_leader_dies)
     expect_primary(SOON_MS);
 }
 
-PLAY(all_sentinels_are_replaced_and_the_leader_dies_at_any_time)
+PLAY(all_sentinels_are_replaced_and_the_primary_dies_at_any_time)
 {
     end_sentinels(0, FIRST_SENTINELS);
     start_sentinels(0, FIRST_SENTINELS, true);
@@ -252,7 +252,7 @@ PLAY(all_sentinels_are_replaced_and_the_leader_dies_at_any_time)
 }
 
 /* The new etcd cluster has no record of the possible successors yet. */
-PLAY(a_new_engine_has_just_got_the_leader_which_dies)
+PLAY(a_new_etcd_has_just_got_the_primary_which_dies)
 {
     char last[sizeof servers[0].disk.memory.etcd];
     memcpy(last, servers[0].disk.memory.etcd, sizeof last);
@@ -266,7 +266,7 @@ PLAY(a_new_engine_has_just_got_the_leader_which_dies)
     expect_primary(START_MS + 10000);
 }
 
-PLAY(sentinels_come_back_elsewhere_and_later_the_leader_dies)
+PLAY(sentinels_come_back_elsewhere_and_later_the_primary_dies)
 {
     end_sentinels(0, FIRST_SENTINELS);
     start_sentinels(FIRST_SENTINELS, SENTINELS, true);
@@ -277,7 +277,7 @@ PLAY(sentinels_come_back_elsewhere_and_later_the_leader_dies)
     expect_primary(SOON_MS);
 }
 
-PLAY(the_leader_dies_long_before_the_sentinels_return)
+PLAY(the_primary_dies_long_before_the_sentinels_return)
 {
     end_sentinels(0, FIRST_SENTINELS);
     server_end(0);
@@ -286,7 +286,7 @@ PLAY(the_leader_dies_long_before_the_sentinels_return)
     expect_primary(START_MS);
 }
 
-PLAY(voting_servers_lose_their_leader_long_before_the_sentinels_return)
+PLAY(voting_servers_lose_their_primary_long_before_the_sentinels_return)
 {
     end_sentinels(0, FIRST_SENTINELS);
     server_end(0);
@@ -295,7 +295,7 @@ PLAY(voting_servers_lose_their_leader_long_before_the_sentinels_return)
     expect_primary(START_MS);
 }
 
-PLAY(voting_servers_get_new_sentinels_and_lose_their_leader)
+PLAY(voting_servers_get_new_sentinels_and_lose_their_primary)
 {
     end_sentinels(0, FIRST_SENTINELS);
     start_sentinels(0, FIRST_SENTINELS, true);
@@ -320,7 +320,7 @@ PLAY(sentinels_are_replaced_one_by_one)
 
 /* One side of a partition has the old etcd cluster and the primary. The other has new sentinels and
  * the replicas. */
-PLAY(a_new_engine_beside_the_old_one)
+PLAY(a_new_etcd_beside_the_old_one)
 {
     for (int a = 0; a < NODES; a++)
         for (int b = 0; b < NODES; b++)
@@ -337,7 +337,7 @@ PLAY(a_new_engine_beside_the_old_one)
     expect_replicas(DATA_FIRST);
 }
 
-PLAY(the_leader_is_emptied_while_sentinels_are_new)
+PLAY(the_primary_is_emptied_while_sentinels_are_new)
 {
     end_sentinels(0, FIRST_SENTINELS);
     start_sentinels(0, FIRST_SENTINELS, true);
@@ -450,7 +450,7 @@ promote_alone(struct server *x)
         return;
     server_promise(x, x->v.promised + 1);
     server_promote(x);
-    x->v.leads = 0;
+    x->v.primary_token = 0;
     x->disk.managed = false;
 }
 
@@ -464,7 +464,7 @@ PLAY(a_master_with_its_files_leads_when_its_replicas_are_dead)
     server_end(0);
     play_run_ms(play_between(0, 1000));
     server_start(0, KEPT_FILES);
-    servers[0].v.data = servers[0].v.led = 0;
+    servers[0].v.data = servers[0].v.last_primary_token = 0;
     expect_primary(START_MS + 10000);
 }
 
@@ -498,7 +498,7 @@ split_network(unsigned side)
 }
 
 /* The old primary still has its lease when the successor is ready. */
-PLAY(a_leader_that_is_cut_off_is_changed_by_order)
+PLAY(a_primary_that_is_cut_off_is_changed_by_order)
 {
     play_isolate(SERVER(0), true);
     play_actor = 0;
@@ -527,7 +527,7 @@ PLAY(a_planned_failover_keeps_a_live_primary_that_the_sentinel_cannot_pause)
     cr_assert(world_primary() == 0, "seed %lu: writes are lost", (unsigned long)seed);
 }
 
-PLAY(a_follower_with_priority_0_never_leads)
+PLAY(a_replica_with_priority_0_never_leads)
 {
     servers[1].zero_priority = true;
     play_run_ms(3000); /* sentinels hear of it */
@@ -558,7 +558,7 @@ PLAY(joining_server_is_cut_off_with_the_sentinels)
 }
 
 /* A primary with a new token serves no client until it has a lease under that token. */
-PLAY(joining_server_is_cut_off_when_the_leader_has_just_heard_of_it)
+PLAY(joining_server_is_cut_off_when_the_primary_has_just_heard_of_it)
 {
     uint64_t token = servers[0].disk.promised;
     server_start(2, KEPT_NOTHING);
@@ -625,7 +625,7 @@ PLAY(voting_servers_forget_a_dead_one)
 }
 
 /* The sentinels do not know that one server was removed from quorum-members. */
-PLAY(voting_servers_lose_their_leader_and_one_has_no_vote)
+PLAY(voting_servers_lose_their_primary_and_one_has_no_vote)
 {
     servers[1 + seed % 2].unlisted = true;
     server_end(0);
@@ -676,7 +676,7 @@ PLAY(voting_servers_have_a_sentinel_that_is_reset_during_its_failover)
 
 /* The sentinels report the new primary long before down-after-milliseconds, even if etcd is lost,
  * and none of them demotes it. */
-PLAY(voting_servers_hand_over_before_their_leader_ends)
+PLAY(voting_servers_hand_over_before_their_primary_ends)
 {
     int next = 1 + (int)(seed % 2);
     if (seed % 3 == 0)

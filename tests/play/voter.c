@@ -85,7 +85,7 @@ voter_step_down(int i, const char *why)
 {
     trace("%d leads no more: %s", i, why);
     group.server[i].v.lease_ns = 0;
-    group.server[i].v.leads = 0;
+    group.server[i].v.primary_token = 0;
     set_role(i, ALONE);
 }
 
@@ -103,7 +103,7 @@ become_primary(int i)
     disk_adopt(i, &x->elector.won);
     x->v.next_ancestry = x->elector.ancestry;
     lease_state_begin(&disk);
-    x->log = history_begin_term(x->log, x->v.leads);
+    x->log = history_begin_term(x->log, x->v.primary_token);
     x->wrote = world_now();
     x->ordered = x->served = false;
     set_role(i, PRIMARY);
@@ -170,7 +170,7 @@ answer(int i, const struct message *m)
     reply->place = m->place;
     member_list_copy(&a->list, &x->v.list);
     a->group = checksum_of(x->members);
-    a->wish = checksum_of(x->wish);
+    a->desired = checksum_of(x->desired);
     a->write_quorum = group.quorum;
     memcpy(a->server, text_of(1u << i), sizeof "a:1");
     const struct promise_facts f = {.now_ns = own_ns(i),
@@ -209,14 +209,14 @@ facts_of(int i)
         .random = (uint64_t)between(0, 1LL << 40),
         .run_id = text_of(1u << i),
         .list = &x->v.list,
-        .wish = text_of(x->wish),
+        .desired = text_of(x->desired),
         .write_quorum = group.quorum,
         .role = x->role == PRIMARY ? ELECTOR_PRIMARY
             : x->role == ALONE     ? ELECTOR_ALONE
                                    : ELECTOR_REPLICA,
         .promised = x->v.promised,
         .data = x->v.data,
-        .leads = x->v.leads,
+        .primary_token = x->v.primary_token,
         .ancestry = x->v.ancestry,
         .heard = x->v.heard,
         .order = x->ordered ? (uint64_t)x->ordered_at : 0,
@@ -270,7 +270,7 @@ voter_trace_all(void)
         trace("    %d has data %" PRIu64 " up to %" PRId64 ", ancestry %" PRIx64
               ", list %x of %" PRIu64 "%s, wish %x, ID %" PRIx64,
             i, x->v.data, x->log.end, x->v.ancestry, x->members, x->v.list.version.token,
-            x->v.list.named ? "" : " without it", x->wish, x->v.list.id);
+            x->v.list.named ? "" : " without it", x->desired, x->v.list.id);
     }
 }
 
@@ -392,7 +392,7 @@ run_list_change(int i)
         .random = (uint64_t)between(0, 1LL << 40),
         .list = &x->v.list,
         .since = (uint64_t)x->list_since,
-        .wish = &x->wishes[i],
+        .desired = &x->desired_lists[i],
         .links = &links};
     if (list_change_step(&x->v, &f, &change) != LIST_CHANGE_ADOPT)
         return;
@@ -417,7 +417,7 @@ run_resignation(int i)
     struct replica_links links;
     link_list_replicas(i, &links);
     const struct resignation_facts f = {.now_ms = own_ms(i),
-        .leads = x->role == PRIMARY,
+        .is_primary = x->role == PRIMARY,
         .paused = world_clock(i) < x->resign.paused_until,
         .awaits_primary = x->role == ALONE,
         .quorum = voter_quorum(i),

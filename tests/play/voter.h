@@ -35,7 +35,7 @@ struct voter {
     bool foreign_disk; /* WITH_NOTHING: its next disk comes from another group */
     int64_t wrote;     /* the true time of its last write */
     /* ---- on its disk ---- */
-    unsigned wish; /* its quorum-members */
+    unsigned desired; /* its quorum-members */
     struct history log;
     struct token_file file;
     struct token_position position; /* as recorded in its files */
@@ -78,7 +78,7 @@ struct voter {
     } resign;
     struct elector elector;
     struct lease_state lease;
-    struct members_wish wishes[NODES]; /* its own quorum-members, and its replicas' */
+    struct desired_members desired_lists[NODES]; /* its own quorum-members, and its replicas' */
 };
 
 /* The simulated group. */
@@ -106,7 +106,7 @@ is_member(int i)
 }
 
 /* Starts a server without data. */
-void voter_begin(int i, unsigned wish, uint64_t promised);
+void voter_begin(int i, unsigned desired, uint64_t promised);
 /* Does server i serve clients as a primary now? */
 bool voter_answers(int i);
 bool voter_runs(int i);

@@ -75,7 +75,7 @@ apply_list(int i)
 {
     struct voter *x = &group.server[i];
     member_list_copy(&x->v.list, &x->file.list);
-    x->members = x->v.list.version.token ? nodes_of(x->v.list.text) : x->wish;
+    x->members = x->v.list.version.token ? nodes_of(x->v.list.text) : x->desired;
     memcpy(x->v.list.text, text_of(x->members), strlen(text_of(x->members)) + 1);
     link_close_replicas(i);
     list_change_find_self(&x->v, &x->v.list);
@@ -93,26 +93,26 @@ disk_adopt(int i, const struct member_list *list)
 }
 
 static void
-read_wish(int i)
+read_desired(int i)
 {
     struct voter *x = &group.server[i];
     const struct votes_store disk = disk_of(i);
-    const char *text = text_of(x->wish);
-    memcpy(x->wishes[i].text, text, strlen(text) + 1);
-    x->wishes[i].since_ms = list_change_note_wish(&disk, text, world_now() / MS);
+    const char *text = text_of(x->desired);
+    memcpy(x->desired_lists[i].text, text, strlen(text) + 1);
+    x->desired_lists[i].since_ms = list_change_note_desired(&disk, text, world_now() / MS);
 }
 
 void
 voter_set_members(int i, unsigned members)
 {
     struct voter *x = &group.server[i];
-    if (x->wish == members)
+    if (x->desired == members)
         return;
     trace("%d has other quorum-members: %x", i, members);
-    x->wish = members;
+    x->desired = members;
     if (x->dead)
         return;
-    read_wish(i);
+    read_desired(i);
     if (x->v.list.version.token == 0)
         apply_list(i);
     if (x->role != PRIMARY)
@@ -157,16 +157,16 @@ start_process(int i)
         x->v.own = (struct replica_role){0};
         link_drop(i);
     }
-    read_wish(i);
+    read_desired(i);
     apply_list(i);
     world_set_timer(i, between(MS, 100 * MS));
 }
 
 void
-voter_begin(int i, unsigned wish, uint64_t promised)
+voter_begin(int i, unsigned desired, uint64_t promised)
 {
     struct voter *x = &group.server[i];
-    *x = (struct voter){.wish = wish, .life = x->life, .file.promised = promised};
+    *x = (struct voter){.desired = desired, .life = x->life, .file.promised = promised};
     load_files(i);
     start_process(i);
 }
@@ -206,7 +206,8 @@ insert_foreign_disk(int i)
     struct voter *x = &group.server[i];
     uint64_t token = x->v.promised + (uint64_t)between(1, 50);
     trace("the disk of %d has left another group", i);
-    x->file = (struct token_file){.promised = token, .data = token, .led = token, .end.next = 1};
+    x->file = (struct token_file){
+        .promised = token, .data = token, .last_primary_token = token, .end.next = 1};
     x->log = history_begin_term(x->log, 0);
     x->log.end = 1000;
     x->foreign_disk = false;

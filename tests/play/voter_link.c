@@ -23,7 +23,7 @@ link_send(int from, int to, enum message_kind kind, uint64_t link)
     m->link = link;
     m->id = x->v.list.id;
     m->members = x->members;
-    m->wish = x->wish;
+    m->desired = x->desired;
     m->log = x->log;
     return m;
 }
@@ -32,8 +32,8 @@ bool
 link_is_own_group(const struct message *m)
 {
     const struct voter *x = &group.server[m->to];
-    return group_id_matches(&(struct group_id){x->v.list.id, x->v.list.text, text_of(x->wish)},
-        &(struct group_id){m->id, text_of(m->members), text_of(m->wish)});
+    return group_id_matches(&(struct group_id){x->v.list.id, x->v.list.text, text_of(x->desired)},
+        &(struct group_id){m->id, text_of(m->members), text_of(m->desired)});
 }
 
 /* ---- the primary ----------------------------------------------------------------------------- */
@@ -76,7 +76,7 @@ link_write(int i)
         if (x->replica[k].number == 0)
             continue;
         struct message *m = link_send(i, k, MESSAGE_STREAM, x->replica[k].number);
-        m->token = x->v.leads;
+        m->token = x->v.primary_token;
         m->handover = request;
     }
 }
@@ -91,7 +91,7 @@ hear_hello(struct voter *x, const struct message *m)
     reply->version = x->v.list.version;
     reply->offer = (struct promise_offer){.token = promise_token(&x->v),
         .ancestry = promise_ancestry(&x->v),
-        .leads = x->role == PRIMARY,
+        .is_primary = x->role == PRIMARY,
         .serves = voter_answers(m->to)};
     if (promise_is_deposed(&x->v))
         voter_step_down(m->to, "a replica holds for a higher token, or has lost its promises");
@@ -100,17 +100,17 @@ hear_hello(struct voter *x, const struct message *m)
 static void
 hear_sync(struct voter *x, const struct message *m)
 {
-    struct members_wish *wish = &x->wishes[m->from];
-    if (m->token != x->v.leads || membership_is_newer(x->v.list.version, m->version) ||
+    struct desired_members *desired = &x->desired_lists[m->from];
+    if (m->token != x->v.primary_token || membership_is_newer(x->v.list.version, m->version) ||
         m->link < x->replica[m->from].number)
         return;
-    wish->since_ms = m->wish_since_ms;
-    memcpy(wish->text, text_of(m->wish), strlen(text_of(m->wish)) + 1);
+    desired->since_ms = m->desired_since_ms;
+    memcpy(desired->text, text_of(m->desired), strlen(text_of(m->desired)) + 1);
     x->replica[m->from].number = m->link;
     x->replica[m->from].link = (struct replica_link){.host = address_of(m->from)->host,
         .port = address_of(m->from)->port,
         .member = place_of(m->from, x->members),
-        .wish = wish,
+        .desired = desired,
         .group_id = m->id,
         .votes = true};
     link_write(m->to);
@@ -192,11 +192,11 @@ accepts_offer(struct voter *x, const struct message *m)
 {
     const struct votes_store disk = disk_of(m->to);
     struct promise_offer offer = m->offer;
-    offer.named = offer.leads && (m->members >> m->to & 1);
+    offer.named = offer.is_primary && (m->members >> m->to & 1);
     offer.has_list = m->version.token != 0;
     offer.same_list = m->members == x->members;
     offer.votes = true;
-    if (offer.leads && m->version.token != 0 && data_token_is_outside(&disk))
+    if (offer.is_primary && m->version.token != 0 && data_token_is_outside(&disk))
         data_token_drop_outside(&disk);
     enum promise_verdict verdict = promise_judge(&x->v, &offer);
     if (verdict == PROMISE_DEPOSE)
@@ -215,13 +215,13 @@ hear_offer(struct voter *x, const struct message *m)
     memcpy(list.text, text_of(m->members), strlen(text_of(m->members)) + 1);
     disk_promise(m->to, m->offer.token);
     x->v.next_ancestry = m->offer.ancestry;
-    if (elector_take_list(&list, m->offer.token, &x->v.list, text_of(x->wish)))
+    if (elector_take_list(&list, m->offer.token, &x->v.list, text_of(x->desired)))
         disk_adopt(m->to, &list);
     x->link.whole = x->link.sent = m->log.end;
     struct message *sync = link_send(m->to, m->from, MESSAGE_SYNC, m->link);
     sync->token = m->offer.token;
     sync->version = m->version;
-    sync->wish_since_ms = x->wishes[m->to].since_ms;
+    sync->desired_since_ms = x->desired_lists[m->to].since_ms;
 }
 
 /* A full sync discards the writes that the primary lacks. The old data stay until it is

@@ -39,7 +39,7 @@ struct place {
 };
 
 static struct place
-place_read(uint64_t word)
+listen_address_read(uint64_t word)
 {
     struct place p = {.stage = (enum stage)(word >> STAGE_SHIFT)};
     word &= (1ull << STAGE_SHIFT) - 1;
@@ -435,7 +435,8 @@ type_stream_save(const struct type_at *at, uint64_t *place, struct buf *raw)
         [ACTIVE] = save_active};
     struct type_at opened = *at;
     struct type_stream s;
-    struct saving v = {.raw = raw, .s = &s, .end = raw->len + PART_BYTES, .at = place_read(*place)};
+    struct saving v = {
+        .raw = raw, .s = &s, .end = raw->len + PART_BYTES, .at = listen_address_read(*place)};
     type_stream_open(&s, &opened);
     do
         stages[v.at.stage](&v);

@@ -18,7 +18,7 @@ log_quota_take(struct log_quota *q, unsigned lines, int64_t period_ms, int64_t n
 }
 
 uint64_t
-log_quota_rest(struct log_quota *q, int64_t period_ms, int64_t now_ms)
+log_quota_take_suppressed(struct log_quota *q, int64_t period_ms, int64_t now_ms)
 {
     uint64_t rest = q->left_out;
     if (rest == 0 || (now_ms - q->since_ms < period_ms && now_ms >= q->since_ms))

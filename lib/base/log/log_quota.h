@@ -2,7 +2,7 @@
  * the log.
  *
  * The caller may write the first lines of a period. Later ones are counted, and the caller reports
- * the count when the period is over (log_quota_rest, from a timer).
+ * the count when the period is over (log_quota_take_suppressed, from a timer).
  *
  * Process: any. Locks: none; one thread. Fails: never.
  */
@@ -22,6 +22,6 @@ struct log_quota {
 bool log_quota_take(struct log_quota *q, unsigned lines, int64_t period_ms, int64_t now_ms);
 /* The number of lines left out in a period that is over, returned only once; 0: none, or the period
  * is not over. */
-uint64_t log_quota_rest(struct log_quota *q, int64_t period_ms, int64_t now_ms);
+uint64_t log_quota_take_suppressed(struct log_quota *q, int64_t period_ms, int64_t now_ms);
 
 #endif

@@ -57,7 +57,7 @@ hkdf_expand_label(
 
 /* The cipher works with the keys' secret from now on. */
 static bool
-use_secret(const struct tls_suite *s, struct tls_way *w, bool seals)
+use_secret(const struct tls_suite *s, struct tls_direction *w, bool seals)
 {
     unsigned char key[32];
     EVP_CIPHER_CTX *c = w->cipher;
@@ -72,7 +72,7 @@ use_secret(const struct tls_suite *s, struct tls_way *w, bool seals)
 }
 
 static bool
-use_next_secret(const struct tls_suite *s, struct tls_way *w, bool seals)
+use_next_secret(const struct tls_suite *s, struct tls_direction *w, bool seals)
 {
     unsigned char next[TLS_SECRET_MAX];
     bool ok = hkdf_expand_label(s, w->keys.secret, "traffic upd", next, s->secret);
@@ -85,13 +85,13 @@ use_next_secret(const struct tls_suite *s, struct tls_way *w, bool seals)
 /* ---- begin and end ----------------------------------------------------------------------------- */
 
 void
-tls_records_hear(struct tls_records *r, const char *line)
+tls_records_note_secret(struct tls_records *r, const char *line)
 {
     static const char theirs[] = "CLIENT_TRAFFIC_SECRET_0 ", ours[] = "SERVER_TRAFFIC_SECRET_0 ";
     const char *secret = strrchr(line, ' ');
-    struct tls_way *w = strncmp(line, theirs, sizeof theirs - 1) == 0 ? &r->in
-        : strncmp(line, ours, sizeof ours - 1) == 0                   ? &r->out
-                                                                      : NULL;
+    struct tls_direction *w = strncmp(line, theirs, sizeof theirs - 1) == 0 ? &r->in
+        : strncmp(line, ours, sizeof ours - 1) == 0                         ? &r->out
+                                                                            : NULL;
     size_t len;
     if (w && secret)
         OPENSSL_hexstr2buf_ex(w->keys.secret, sizeof w->keys.secret, &len, secret + 1, '\0');
@@ -163,8 +163,9 @@ tls_records_end(struct tls_records *r)
 /* Opens or seals n bytes, and checks or makes the tag. `from` and `to` are equal or do not
  * overlap. */
 static bool
-run_cipher(const struct tls_suite *s, struct tls_way *w, bool seals, const unsigned char *head,
-    const unsigned char *from, unsigned char *to, int n, unsigned char *tag)
+run_cipher(const struct tls_suite *s, struct tls_direction *w, bool seals,
+    const unsigned char *head, const unsigned char *from, unsigned char *to, int n,
+    unsigned char *tag)
 {
     EVP_CIPHER_CTX *c = w->cipher;
     unsigned char nonce[sizeof w->iv];
@@ -327,7 +328,7 @@ tls_records_seal(struct tls_records *r, const char *text, size_t n, struct buf *
 }
 
 void
-tls_records_bye(struct tls_records *r, struct buf *to)
+tls_records_seal_alert(struct tls_records *r, struct buf *to)
 {
     const char alert[] = {r->fault ? FATAL_LEVEL : CLOSE_NOTIFY_LEVEL, (char)r->fault};
     if (buf_reserve(to, sizeof alert + RECORD_OVERHEAD))

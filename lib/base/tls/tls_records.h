@@ -38,14 +38,14 @@ struct tls_keys {
     unsigned char secret[TLS_SECRET_MAX];
 };
 
-struct tls_way {
+struct tls_direction {
     struct tls_keys keys;
     EVP_CIPHER_CTX *cipher;
     unsigned char iv[12];
 };
 
 struct tls_records {
-    struct tls_way in, out;
+    struct tls_direction in, out;
     const struct tls_suite *suite;
     uint32_t key_records; /* TLS_KEY_RECORDS; tests use fewer */
     unsigned idle;        /* records without text since the last one with some */
@@ -56,11 +56,11 @@ struct tls_records {
 
 /* Takes a line from OpenSSL's key log callback (SSL_CTX_set_keylog_callback). Before the handshake
  * *r is zero. */
-void tls_records_hear(struct tls_records *r, const char *line);
-/* Takes the connection over from OpenSSL. The handshake has just finished, and tls_records_hear has
- * got its secrets. OpenSSL has not read ahead, and has written these n bytes since it read last.
- * False: OpenSSL must keep the connection, for example because it uses TLS 1.2 or there is no
- * memory; *r holds nothing then. */
+void tls_records_note_secret(struct tls_records *r, const char *line);
+/* Takes the connection over from OpenSSL. The handshake has just finished, and
+ * tls_records_note_secret has got its secrets. OpenSSL has not read ahead, and has written these n
+ * bytes since it read last. False: OpenSSL must keep the connection, for example because it uses
+ * TLS 1.2 or there is no memory; *r holds nothing then. */
 bool tls_records_take(struct tls_records *r, SSL *ssl, const char *written, size_t n);
 /* Continues a connection whose keys are in *r, which is zero otherwise. suite: the result of
  * tls_records_suite. False: it is unknown, or there is no memory. */
@@ -88,6 +88,6 @@ enum tls_opened tls_records_open(
 /* Appends the records of a text. False: there is no memory, and the connection must end. */
 bool tls_records_seal(struct tls_records *r, const char *text, size_t n, struct buf *to);
 /* Appends the last record: an alert about the peer's mistake, or close_notify. */
-void tls_records_bye(struct tls_records *r, struct buf *to);
+void tls_records_seal_alert(struct tls_records *r, struct buf *to);
 
 #endif

@@ -91,9 +91,9 @@ tls_socket_send(struct tls_socket *s, const char *text, size_t n)
 }
 
 void
-tls_socket_bye(struct tls_socket *s)
+tls_socket_send_alert(struct tls_socket *s)
 {
-    tls_records_bye(&s->records, &s->sealed);
+    tls_records_seal_alert(&s->records, &s->sealed);
     fd_send(s->fd, &s->sealed);
 }
 

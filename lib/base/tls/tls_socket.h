@@ -20,7 +20,7 @@ ssize_t tls_socket_recv(struct tls_socket *s, char *to);
 /* send(2). After EAGAIN, the next text must begin with the same bytes. */
 ssize_t tls_socket_send(struct tls_socket *s, const char *text, size_t n);
 /* Sends close_notify, or an alert about the peer's mistake, as far as the socket takes it. */
-void tls_socket_bye(struct tls_socket *s);
+void tls_socket_send_alert(struct tls_socket *s);
 /* Sends nothing. NULL does nothing. */
 void tls_socket_free(struct tls_socket *s);
 

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sys/mman.h>
 
-#include "lib/base/allowed.h"
+#include "lib/base/syscall_probe.h"
 #include "lib/base/xassert.h"
 
 struct tls_vault *
@@ -54,7 +54,7 @@ tls_vault_put(struct tls_vault *v, const struct tls_material *m)
 }
 
 bool
-tls_vault_turn_keys(struct tls_vault *v)
+tls_vault_rotate_keys(struct tls_vault *v)
 {
     struct tls_ticket_key next;
     if (RAND_priv_bytes((unsigned char *)&next, sizeof next) != 1)
@@ -98,7 +98,7 @@ tls_vault_copy(const struct tls_vault *v, struct tls_vault *to)
 void
 tls_vault_yield(void)
 {
-    if (allowed(ALLOWED_YIELD))
+    if (syscall_probe_allows(SYSCALL_PROBE_SCHED_YIELD))
         sched_yield();
 }
 

@@ -44,7 +44,7 @@ void tls_vault_protect(struct tls_vault *v);
 void tls_vault_put(struct tls_vault *v, const struct tls_material *m);
 /* Makes a new ticket key; tickets of the key before stay valid. False: no randomness, and nothing
  * has changed. */
-bool tls_vault_turn_keys(struct tls_vault *v);
+bool tls_vault_rotate_keys(struct tls_vault *v);
 /* Also accepts the tickets of the program before an upgrade, whose newest key this was. */
 void tls_vault_add_key(struct tls_vault *v, const struct tls_ticket_key *k);
 

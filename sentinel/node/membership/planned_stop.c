@@ -161,7 +161,7 @@ transfer_raft_leadership(struct sentinel *s)
         else if (m->up)
             next = m;
     }
-    if (!own || !own->leads || !next)
+    if (!own || !own->is_raft_leader || !next)
         return true;
     snprintf(path, sizeof path, "%s/v3/maintenance/transfer-leadership", own->url);
     http_post(etcd_of(s)->http, path, needed(json_pack("{s:s}", "targetID", next->id)),

@@ -459,7 +459,7 @@ add(struct sentinel *s, const char *from, const struct slot_set *slots)
         memcpy(m->status.source, primary->id, sizeof m->status.source);
     snprintf(m->from, sizeof m->from, "%s", from);
     stored_map_slots(&s->node->map, from, &m->status.slots);
-    slot_set_keep(&m->status.slots, slots);
+    slot_set_intersect(&m->status.slots, slots);
     s->node->moves->first = m;
     return m;
 }

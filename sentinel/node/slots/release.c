@@ -68,7 +68,7 @@ void
 release_keep(struct sentinel *s, const struct slot_set *slots)
 {
     for (struct release *r = s->node->releases; r; r = r->next)
-        if (slot_set_meets(&r->slots, slots))
+        if (slot_set_overlaps(&r->slots, slots))
             r->step = SERVED;
     own_server_send_slots(s, NULL, NULL, "KEEP", slots, NULL);
 }
@@ -193,7 +193,7 @@ fenced(struct sentinel *s, void *arg, const char *wrong)
     (void)arg;
     n->keeps = false;
     stored_map_slots(&n->map, node_own_group(s), &own);
-    slot_set_keep(&n->stuck, &own);
+    slot_set_intersect(&n->stuck, &own);
     if (wrong || slot_set_count(&n->stuck) == 0)
         return; /* a later turn tries again */
     log_notice("%u slots that were being handed over stay on this node: no other node took them",

@@ -108,7 +108,7 @@ bool
 stray_keys_are_in(const struct sentinel *s, const struct slot_set *slots)
 {
     const struct stray_keys *x = s->node->strays;
-    return x->keys > 0 && slot_set_meets(&x->slots, slots);
+    return x->keys > 0 && slot_set_overlaps(&x->slots, slots);
 }
 
 void

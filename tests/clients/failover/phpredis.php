@@ -1,10 +1,10 @@
 <?php
-// Sets KEY to 1, 2, 3 ... at the leader that the sentinels name: phpredis.php KEY SENTINEL-PORT ...
+// Sets KEY to 1, 2, 3 ... at the primary that sentinels name: phpredis.php KEY SENTINEL-PORT ...
 $key = $argv[1];
 $ports = array_slice($argv, 2);
 
 // phpredis asks sentinels, and leaves it to its user to connect.
-function connect_to_leader(array $ports): Redis
+function connect_to_primary(array $ports): Redis
 {
     foreach ($ports as $port) {
         try {
@@ -23,7 +23,7 @@ function connect_to_leader(array $ports): Redis
 $redis = null;
 for ($n = 1;; $n++) {
     try {
-        $redis = $redis ?? connect_to_leader($ports);
+        $redis = $redis ?? connect_to_primary($ports);
         if (!$redis->set($key, $n)) {
             $redis = null;
         }

@@ -8,7 +8,7 @@ Sidekiq.configure_client do |config|
 end
 (1..).each do |n|
   begin
-    Sidekiq.redis { |leader| leader.set(key, n) }
+    Sidekiq.redis { |primary| primary.set(key, n) }
   rescue Redis::BaseError
     nil
   end

@@ -99,7 +99,7 @@ class Consumer(deaths.Client):
             self.taken.append((place, *map(int, text.split(b":"))))
 
 
-class Follower(deaths.Client):
+class Replica(deaths.Client):
     """Reads on behind the last entry that it has seen."""
 
     def __init__(self, *args):
@@ -152,9 +152,9 @@ def judge_elements(server, producers, consumers, killed):
     return len(missing), allowed
 
 
-def judge_followers(server, followers):
+def judge_replicas(server, replicas):
     entries = server.command("XRANGE", "stream", "-", "+")
-    for f in followers:
+    for f in replicas:
         assert f.seen and f.seen == entries[:len(f.seen)], "entries were missed"
 
 
@@ -169,15 +169,15 @@ def main():
         auditors = [Auditor(server, 10 + i, end) for i in range(2)]
         producers = [Producer(server, 20 + i, end) for i in range(3)]
         consumers = [Consumer(server, 30 + i, end) for i in range(8)]
-        followers = [Follower(server, 40 + i, end) for i in range(2)]
-        everybody = movers + auditors + producers + consumers + followers
+        replicas = [Replica(server, 40 + i, end) for i in range(2)]
+        everybody = movers + auditors + producers + consumers + replicas
         for client in everybody:
             client.start()
         killed = deaths.kill_workers(server, end)
         deaths.join_all(everybody)
         judge_money(server, movers)
         missing, allowed = judge_elements(server, producers, consumers, killed)
-        judge_followers(server, followers)
+        judge_replicas(server, replicas)
         print("%d workers killed; %d transactions done, %d refused, %d without an answer; "
               "%d looks; %d elements pushed, %d taken, %d went with %d consumers' requests" % (
                   killed, sum(m.done for m in movers), sum(m.refused for m in movers),

@@ -1,14 +1,14 @@
-/* lease.pml - until when a leader may answer clients (replica/votes.h, replicator/candidate.c).
+/* lease.pml - until when a primary may answer clients (replica/votes.h, replicator/candidate.c).
  *
- * votes.pml shows that a leader has everything that a client was told. Here is time. A leader
- * notes a moment, and which end its stream had then. A follower that acknowledges more than this
- * followed it after the moment. When K - 1 followers have, the leader may answer until LEASE
- * ticks after the moment. A member's promise to its leader lasts for PROMISE ticks after its last
+ * votes.pml shows that a primary has everything that a client was told. Here is time. A primary
+ * notes a moment, and which end its stream had then. A replica that acknowledges more than this
+ * followed it after the moment. When K - 1 replicas have, the primary may answer until LEASE
+ * ticks after the moment. A member's promise to its primary lasts for PROMISE ticks after its last
  * acknowledgement. A candidate waits until the promises in all answers are over, its own among
- * them, but not for those to a leader that has answered too.
+ * them, but not for those to a primary that has answered too.
  *
- * All clocks tick together, but a leader's clock may miss one tick in LEASE + 1. Anybody may rest
- * for any time between two steps: so a leader that was stopped wakes, and believes what it knew.
+ * All clocks tick together, but a primary's clock may miss one tick in LEASE + 1. Anybody may rest
+ * for any time between two steps: so a primary that was stopped wakes, and believes what it knew.
  *
  * Demanded: when a server answers, no other may, and none with a higher token ever has.
  */
@@ -56,7 +56,7 @@ byte promised[N];
 byte leads[N]; /* a token */
 byte newest, restarts;
 
-/* A leader's notes, by its own clock. */
+/* A primary's notes, by its own clock. */
 byte age[N]; /* of the moment; LEASE: there is none */
 byte heard[N]; /* who has acknowledged more than the stream had then */
 byte lease[N]; /* so long it may answer */
@@ -65,14 +65,14 @@ byte steady[N]; /* ticks since its clock missed one */
 byte looked[N]; /* its token when a worker looked */
 #endif
 
-/* A member's promise: so long, and to the leader with this token (0: it does not know). */
+/* A member's promise: so long, and to the primary with this token (0: it does not know). */
 byte promise[N], to[N];
 
 /* A candidate's notes. */
 bool stands[N];
 byte answered[N];
-byte stopped[N]; /* tokens of leaders that have answered */
-byte wait[N * TOKENS]; /* for the promises to the leader with this token */
+byte stopped[N]; /* tokens of primaries that have answered */
+byte wait[N * TOKENS]; /* for the promises to the primary with this token */
 
 hidden byte n, w;
 
@@ -178,7 +178,7 @@ inline note_end(i)
     }
 }
 
-/* Member i follows leader j, and acknowledges what came behind the noted end. */
+/* Member i follows primary j, and acknowledges what came behind the noted end. */
 inline acknowledge(i, j)
 {
     d_step {

@@ -1,13 +1,13 @@
-/* orders.pml - a group whose leader is chosen outside: by sentinels, and a store that changes only by
+/* orders.pml - a group whose primary is chosen outside: by sentinels, and a store that changes only by
  * compare-and-set, the engine (replica/managed.h).
  *
- * Its record has the newest token, and who leads or that nobody does. A sentinel asks the leader for
+ * Its record has the newest token, and who leads or that nobody does. A sentinel asks the primary for
  * its clock, writes the beat if the record is unchanged, and then gives the lease. When the beat has
- * rested for DOWN ticks, or the leader itself says that it has stopped, a sentinel takes a new token,
+ * rested for DOWN ticks, or the primary itself says that it has stopped, a sentinel takes a new token,
  * asks the servers to hold, waits for their promises, and tells one of those with data to lead. Orders
  * and leases may be under way for any time. Sentinels may rest or die: the next one takes a new token.
  *
- * A leader's lease also goes on while all others acknowledge its stream. All clocks tick together; what
+ * A primary's lease also goes on while all others acknowledge its stream. All clocks tick together; what
  * their speed does is shown by lease.pml.
  *
  * Demanded: when a server answers clients no other may, and none with a higher token ever has.
@@ -16,7 +16,7 @@
 #ifndef N
 #define N 3
 #endif
-#ifndef TOKENS /* the first leader has 1 */
+#ifndef TOKENS /* the first primary has 1 */
 #define TOKENS 2
 #endif
 #ifndef LOSSES
@@ -41,7 +41,7 @@
 #define ALL ((1 << N) - 1)
 
 /* The engine. */
-byte token, leader; /* NOBODY: a failover runs */
+byte token, primary; /* NOBODY: a failover runs */
 byte beat; /* ticks since it was written */
 
 /* The sentinel that has the newest token. */
@@ -52,7 +52,7 @@ byte promised[N], leads[N], lease[N];
 bool had[N]; /* it had a lease under this token */
 bool held[N]; /* it was told to hold under its token, and nothing since */
 bool data[N];
-byte promise[N]; /* so long it holds for its last leader */
+byte promise[N]; /* so long it holds for its last primary */
 byte age[N], heard[N]; /* as in lease.pml */
 byte newest, losses;
 
@@ -75,7 +75,7 @@ inline end_role(who)
 #if MUTATION == record_not_compared
 #define MAY_HAVE_ONE(i) (leads[i] > 0)
 #else
-#define MAY_HAVE_ONE(i) (leader == i && leads[i] == token)
+#define MAY_HAVE_ONE(i) (primary == i && leads[i] == token)
 #endif
 
 /* A sentinel asks for the clock, and writes the beat. */
@@ -122,14 +122,14 @@ inline take_lease(i)
 
 #define STOPPED(i) (leads[i] != token || (had[i] && lease[i] == 0))
 #define MAY_BEGIN \
-    (leader == NOBODY || beat == DOWN || STOPPED(leader) || MUTATION == beat_not_awaited)
+    (primary == NOBODY || beat == DOWN || STOPPED(primary) || MUTATION == beat_not_awaited)
 
 inline begin_failover()
 {
     d_step {
         token < TOKENS && MAY_BEGIN ->
         token++;
-        leader = NOBODY;
+        primary = NOBODY;
         answered = 0;
         wait = 0
     }
@@ -138,7 +138,7 @@ inline begin_failover()
 inline hold(i)
 {
     d_step {
-        leader == NOBODY && promised[i] < token ->
+        primary == NOBODY && promised[i] < token ->
         end_role(i);
         promised[i] = token;
         held[i] = true;
@@ -152,7 +152,7 @@ inline hold(i)
 
 inline choose(i)
 {
-    d_step { leader == NOBODY && (answered >> i & 1) && wait == 0 -> order[i] = token; answered = 0 }
+    d_step { primary == NOBODY && (answered >> i & 1) && wait == 0 -> order[i] = token; answered = 0 }
 }
 
 #if MUTATION == leads_without_hold
@@ -179,7 +179,7 @@ inline take_order(i)
 
 inline end_failover(i)
 {
-    d_step { leader == NOBODY && leads[i] == token -> leader = i; beat = 0 }
+    d_step { primary == NOBODY && leads[i] == token -> primary = i; beat = 0 }
 }
 
 /* ---- the stream ---- */
@@ -189,7 +189,7 @@ inline note_end(i)
     d_step { leads[i] > 0 -> age[i] = 0; heard[i] = 0 }
 }
 
-/* Server i follows leader j, has its data, and acknowledges what came behind the noted end. */
+/* Server i follows primary j, has its data, and acknowledges what came behind the noted end. */
 inline acknowledge(i, j)
 {
     d_step {

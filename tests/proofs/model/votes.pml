@@ -3,8 +3,8 @@
  *
  * Of N servers, K must have what a client is told. Anybody may order a promotion at any server at
  * any time. A history is the list of its writes. The mark has no place in it: a server has the
- * mark of a leader when its `data` is that leader's token. The leader writes its mark when it
- * begins, and again when a follower comes. A reply leaves as soon as K servers have what it
+ * mark of a primary when its `data` is that primary's token. The primary writes its mark when it
+ * begins, and again when a replica comes. A reply leaves as soon as K servers have what it
  * tells, and a read of everything leaves with it: that is the worst case for what comes later. A
  * member's promise and the candidate's note of its answer are one step, because what a member has
  * answered stays true, unless it loses power.
@@ -14,7 +14,7 @@
  * threw its data away for a full copy. When processes die and the region stays, nothing here is
  * lost: such a server only does nothing for a while.
  *
- * Demanded: a leader whose mark K servers have has everything that any client was told. That only
+ * Demanded: a primary whose mark K servers have has everything that any client was told. That only
  * one server at a time answers reads is what lease.pml shows.
  */
 #ifndef N
@@ -23,7 +23,7 @@
 #ifndef K
 #define K 2
 #endif
-#ifndef TOKENS /* the first leader has 1 */
+#ifndef TOKENS /* the first primary has 1 */
 #define TOKENS 3
 #endif
 #ifndef WRITES /* at most 3 */
@@ -64,7 +64,7 @@
 
 /* What survives a power loss, and what only the region has. */
 byte promised[N];
-byte data[N]; /* the newest leader whose mark it has; 0: not known */
+byte data[N]; /* the newest primary whose mark it has; 0: not known */
 bool complete[N]; /* it has all that it has acknowledged */
 byte leads[N], follows[N]; /* tokens */
 byte log[N], length[N]; /* numbers of writes, two bits each */
@@ -75,12 +75,12 @@ bool stands[N];
 byte answered[N], trusted[N]; /* sets: all that hold for it, and the complete ones */
 byte best[N], best_data[N], best_length[N];
 
-byte start[TOKENS + 1]; /* how many writes are before this leader's first mark */
+byte start[TOKENS + 1]; /* how many writes are before this primary's first mark */
 byte writes, losses, newest;
 byte told; /* a set of writes */
 byte gone[WRITES + 1]; /* by write: who may have lost it since a client was told of it */
 #if K > 2
-byte acknowledged[N * N]; /* 1 + the length, by leader and follower */
+byte acknowledged[N * N]; /* 1 + the length, by primary and replica */
 #endif
 hidden byte n, w, having;
 
@@ -113,8 +113,8 @@ inline end_role(who)
 #endif
 }
 
-/* K servers have this much of a leader's history, and its mark. */
-inline tell(leader, history)
+/* K servers have this much of a primary's history, and its mark. */
+inline tell(primary, history)
 {
     told = told | SET(history);
     for (w : 1 .. WRITES) {
@@ -123,20 +123,20 @@ inline tell(leader, history)
         :: else
         fi
     };
-    assert(leads[leader] < newest || (told & ~SET(log[leader])) == 0)
+    assert(leads[primary] < newest || (told & ~SET(log[primary])) == 0)
 }
 
-/* The leader remembers who has acknowledged how much, also of those who follow it no longer. */
-inline acknowledge(follower, leader)
+/* The primary remembers who has acknowledged how much, also of those who follow it no longer. */
+inline acknowledge(replica, primary)
 {
 #if K > 2
-    acknowledged[leader * N + follower] = length[follower] + 1;
-    n = length[follower] + 1;
+    acknowledged[primary * N + replica] = length[replica] + 1;
+    n = length[replica] + 1;
     do
     :: n > 0 ->
         having = 1;
         for (w : 0 .. N - 1) {
-            having = having + (acknowledged[leader * N + w] >= n)
+            having = having + (acknowledged[primary * N + w] >= n)
         };
         if
         :: having >= K -> break
@@ -145,12 +145,12 @@ inline acknowledge(follower, leader)
     :: else -> break
     od;
     if
-    :: n > 0 -> tell(leader, CUT(log[leader], n - 1))
+    :: n > 0 -> tell(primary, CUT(log[primary], n - 1))
     :: else
     fi;
     n = 0
 #else
-    tell(leader, log[follower])
+    tell(primary, log[replica])
 #endif
 }
 
@@ -347,7 +347,7 @@ inline take_write(i, j)
 
 #define MAY_GO(w, i) (BITS(gone[w] | 1 << (i)) < K)
 
-/* What the files have is no known leader's history. */
+/* What the files have is no known primary's history. */
 #if MUTATION == token_without_data
 #define TOKEN_OF_FILES(i) data[i]
 #else

@@ -258,15 +258,15 @@ def the_storm_judge_holds_a_list_to_its_promise():
 
 
 def only_the_last_server_in_sync_may_return_with_its_log():
-    def is_lost(leader="p", listed=2, p=((102, "power"),), **changes):
+    def is_lost(primary="p", listed=2, p=((102, "power"),), **changes):
         writes = [storm_judge.Write("lost", False, 100, "p", 2, (), listed),
-                  storm_judge.Write("new", False, 110, leader, 1, (), 1)]
+                  storm_judge.Write("new", False, 110, primary, 1, (), 1)]
         facts = {"kept": b"lost", "promise": AUTO, "has_log": True, "outages": {"r": [(101, 120)]}}
         return "LOST" in storm_kinds("old new", writes, p, **facts | changes)
 
     assert not is_lost() and not is_lost(listed=1, outages={})
     for change in ({"promise": TWO}, {"promise": IN_SYNC}, {"has_log": False}, {"kept": b""},
-                   {"syncs_always": True}, {"outages": {"r": [(103, 120)]}}, {"leader": "r"},
+                   {"syncs_always": True}, {"outages": {"r": [(103, 120)]}}, {"primary": "r"},
                    {"p": [(102, "power"), (102, "disk")]}):
         assert is_lost(**change), change
 

@@ -18,7 +18,7 @@ import released  # noqa: E402
 import sentinels  # noqa: E402
 import successor  # noqa: E402
 from cluster import Node, import_slots, slot_of  # noqa: E402
-from own_sentinels import NAME, PASSWORD, leader_of, pods, single  # noqa: E402
+from own_sentinels import NAME, PASSWORD, primary_of, pods, single  # noqa: E402
 from own_sentinels import wait_until_ready, write  # noqa: E402
 from replica_group import Member, facts_of  # noqa: E402
 
@@ -52,10 +52,10 @@ def is_refused(port, *login):
 
 
 def fail_over(group):
-    primary = leader_of(group)
-    harness.wait_for("a failover", lambda: leader_of(group) is not primary
+    primary = primary_of(group)
+    harness.wait_for("a failover", lambda: primary_of(group) is not primary
                      or primary.sentinel("FAILOVER", NAME) == "OK")
-    harness.wait_for("its end", lambda: leader_of(group) is not primary)
+    harness.wait_for("its end", lambda: primary_of(group) is not primary)
     for pod in group:
         write(pod, "k", pod.port)
 
@@ -417,7 +417,7 @@ def a_replica_that_is_no_member_never_sees_the_shared_password(group):
     outside = Member("kvstash", *COPIER, f"user copier on >two {REPLICATES}", "acl-audit yes")
     with contextlib.ExitStack() as stack:
         stack.callback(outside.end)
-        outside.start(leader_of(group))
+        outside.start(primary_of(group))
         refusal = f"127.0.0.1:{outside.port} {REFUSES}: NOPERM.*'info'"
         for pod in group:
             harness.wait_for("the refusal", lambda p=pod: re.search(refusal, p.log()))
@@ -469,7 +469,7 @@ def a_group_can_give_up_its_password():
         for pod in group:
             pod.start()
         wait_until_ready(*group)
-        first = leader_of(group)
+        first = primary_of(group)
         others = [pod for pod in group if pod is not first]
         for pod in others:
             assert pod.command("CONFIG", "SET", "requirepass", "") == "OK"

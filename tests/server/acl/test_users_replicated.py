@@ -605,22 +605,22 @@ def links_survive_a_new_password():
             member.password = "old"
             member.start()
         replica_group.elected(*members)
-        leader, heir, absent = replica_group.led(members)
+        primary, heir, absent = replica_group.led(members)
         for words in ("resetpass", ">new"), ("off",), ("-psync",), ("-kvstash",):
-            refused(leader, "lock the servers out", "ACL", "SETUSER", "default", *words)
-        refused(leader, "lock the servers out", "CONFIG", "SET", "requirepass", "new")
+            refused(primary, "lock the servers out", "ACL", "SETUSER", "default", *words)
+        refused(primary, "lock the servers out", "CONFIG", "SET", "requirepass", "new")
         harness.wait_for("its file", lambda: "kvstash.users" in os.listdir(absent.dir))
         absent.kill()
-        must(leader, "ACL", "SETUSER", "default", ">new")
-        for member in leader, heir:
+        must(primary, "ACL", "SETUSER", "default", ">new")
+        for member in primary, heir:
             must(member, "CONFIG", "SET", "masterauth", "new")
             member.password = "new"
-        refused(leader, "of its own", "CONFIG", "SET", "requirepass", "new", "hz", 10)
-        for member in leader, heir:
+        refused(primary, "of its own", "CONFIG", "SET", "requirepass", "new", "hz", 10)
+        for member in primary, heir:
             must(member, "CONFIG", "SET", "requirepass", "new")
             with member.connect() as c:
                 assert c.command("AUTH", "old").text.startswith("WRONGPASS")
-        leader.kill()
+        primary.kill()
         absent.append("masterauth new")
         absent.password = "new"
         absent.start()

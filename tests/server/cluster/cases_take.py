@@ -228,7 +228,7 @@ def write(c, rounds, version):
 
 def slowly(cluster):
     """The import takes long, while clients of the other node write more than
-    client-output-buffer-limit lets a follower be behind. The slots move all the same, with all
+    client-output-buffer-limit lets a replica be behind. The slots move all the same, with all
     their keys."""
     one, two = cluster.nodes
     cluster.deal(one)

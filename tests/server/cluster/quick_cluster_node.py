@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """quick_cluster_node.py - what a node of a cluster does with the map that its agent tells it.
 
-The test plays the agent, so there is no engine, and each case gives the same few servers another
-map. Each module of cases_*.py has one subject.
+The test plays the agent, so there is no etcd cluster, and each case gives the same few servers
+another map. Each module of cases_*.py has one subject.
 
     quick_cluster_node.py [CASE ...]    only the cases or modules of these names
 """

@@ -3,8 +3,8 @@
 all of them while they run: that it has no data yet, and its name.
 
 Several clients have nodes meet each other at the same moment: no order is refused because another
-meeting is under way. A node that dies as soon as it knows where the engine is joins with its next
-start. CLUSTER MEET answers OK if the other node is there, but busy: then they meet, whichever
+meeting is under way. A node that dies as soon as it knows where the etcd cluster is joins with its
+next start. CLUSTER MEET answers OK if the other node is there, but busy: then they meet, whichever
 agents die meanwhile.
 """
 import os

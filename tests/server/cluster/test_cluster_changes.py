@@ -122,8 +122,8 @@ def log_time(log, words):
 
 
 def upgrade(c):
-    """All at once. Each one keeps its role, and the engine its majority: of the nodes with an etcd
-    one waits until the last one is back."""
+    """All at once. Each one keeps its role, and the etcd cluster its majority: of the nodes with an
+    etcd one waits until the last one is back."""
     wait_for_etcd(c)
     wait_for_copies(c)
     masters = {n.at for n in c.nodes if n.leads()}
@@ -185,7 +185,7 @@ def power_cut(c):
     wait_for_etcd(c)
     replicas = [n for n in c.nodes if not n.leads()]
     wait_for_heirs(*replicas)
-    wait_for_copies(c)  # the engine's record may be older than their last start
+    wait_for_copies(c)  # the etcd cluster's record may be older than their last start
     heir = replicas[0]
     gone = next(n for n in c.nodes if n.id() == heir.nodes()[heir.id()][2])
     time.sleep(2)  # appendfsync everysec
@@ -213,7 +213,7 @@ def restart(c):
     harness.wait_for("all are back", c.agrees)
 
 
-# ---- the engine is lost --------------------------------------------------------------------------
+# ---- the etcd cluster is lost --------------------------------------------------------------------
 
 
 def choose_lost(c):
@@ -225,11 +225,11 @@ def choose_lost(c):
 
 def begin_anew(node):
     """With its data, its id and its slots, but without the cluster."""
-    engine = directory(node)
+    etcd = directory(node)
     with node.connect() as c:
         c.send("SHUTDOWN", "SAVE")
         assert node.wait_end() == 0
-    shutil.rmtree(engine)
+    shutil.rmtree(etcd)
     node.start()
 
 

@@ -9,7 +9,7 @@ import tempfile
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import cluster  # noqa: E402
-import cluster_engine  # noqa: E402
+import cluster_etcd  # noqa: E402
 import cluster_nodes  # noqa: E402
 import harness  # noqa: E402
 
@@ -19,8 +19,8 @@ LARGE = ["%040d" % i for i in range(900)]
 
 
 def ask_etcd(node, path, **question):
-    url = cluster_nodes.engine(node)["urls"].split(",")[0]
-    return cluster_engine.ask(cluster_nodes.directory(node), url, "/v3/" + path, question)
+    url = cluster_nodes.etcd(node)["urls"].split(",")[0]
+    return cluster_etcd.ask(cluster_nodes.directory(node), url, "/v3/" + path, question)
 
 
 def stored(node):

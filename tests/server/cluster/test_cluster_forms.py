@@ -83,7 +83,7 @@ def a_snapshot_keeps_the_rules(nodes, client, path):
 
 def a_node_asks_for_its_lost_map(nodes):
     """With a new ID it cannot use its member of etcd, and would wait in vain."""
-    harness.wait_for("each node has a member", lambda: nodes.engine_members() == {0, 1, 2})
+    harness.wait_for("each node has a member", lambda: nodes.etcd_members() == {0, 1, 2})
     node = nodes.nodes[1]
     own, path = node.id(), os.path.join(node.dir, "nodes.conf")
     node.stop()

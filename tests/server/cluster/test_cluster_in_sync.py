@@ -378,7 +378,7 @@ def a_replica_that_returns_late_finds_the_new_node():
         harness.wait_for("the replica has it", lambda: replica.ask("DBSIZE") == 1)
         harness.wait_for("a snapshot", lambda: replica.command("SAVE") == "OK")
         harness.wait_for("etcd outlives the shard", lambda: len(
-            listed.engine_members() - {nodes.index(n) for n in shard}) >= 2)
+            listed.etcd_members() - {nodes.index(n) for n in shard}) >= 2)
         three_vote(nodes)
         replica.kill_everything()
         os.unlink(replica.region)

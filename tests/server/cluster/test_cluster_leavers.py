@@ -1,8 +1,8 @@
 #!/usr/bin/python3
-"""test_cluster_leavers.py - nodes leave a cluster while its engine is silent, and while they are
-asked for something; and come back at once. Whichever leave or are dead, the others' engine goes on:
-it takes changes. A node that it needs stays, and CLUSTER RESET says why. A node that gets another
-program does not wait for one that does not come back."""
+"""test_cluster_leavers.py - nodes leave a cluster while its etcd cluster is silent, and while they
+are asked for something; and come back at once. Whichever leave or are dead, the others' etcd
+cluster goes on: it takes changes. A node that it needs stays, and CLUSTER RESET says why. A node
+that gets another program does not wait for one that does not come back."""
 import contextlib
 import os
 import signal
@@ -26,7 +26,7 @@ def agents(node):
 
 
 def silent():
-    """The engine is silent while a master leaves: its replica is no less alive for that."""
+    """The etcd cluster is silent while a master leaves: its replica is no less alive for that."""
     with started(3) as (a, master, replica):
         comes_back(a, replica, master)
         follow(replica, master)
@@ -98,7 +98,7 @@ def known(path):
 
 
 def takes_changes(node):
-    """Each needs the engine's majority."""
+    """Each needs the etcd cluster's majority."""
 
     def is_done(word, has):
         node.command("CLUSTER", word, 1)  # an order that was answered "too late" may take effect
@@ -115,7 +115,7 @@ def has_joined(node, other):
 
 
 def beside_dead():
-    """Of three members one is dead, and another one leaves: the last one is the engine."""
+    """Of three members one is dead, and another one leaves: the last one is the etcd cluster."""
     with started(3) as (a, b, c):
         grown((a, b, c))
         c.kill_everything()

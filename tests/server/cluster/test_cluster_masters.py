@@ -5,7 +5,7 @@ hands over, and nodes leave by RESET as in Redis: only masters with keys refuse 
 and epoch, HARD does not; a replica gives its data up.
 
 Case by case, with the same three nodes: a master, its replica, and one with a single slot, which
-has the engine.
+has the etcd cluster.
 """
 import contextlib
 import os
@@ -236,7 +236,7 @@ def replica_leaves_for_good(replica, master):
 
 
 def one_of_two_leaves(leaver, stays):
-    """They are the engine's last members."""
+    """They are the etcd cluster's last members."""
     take_over(stays)
     harness.wait_for("it knows that", lambda: has_copy(leaver, stays) and not leaver.leads())
     got = leaver.command("CLUSTER", "RESET")
@@ -261,7 +261,7 @@ def main():
         harness.wait_for("its slots", lambda: master.command("SET", "a", "old") == "OK")
         master.command("DEBUG", "POPULATE", KEYS)
         assert master.command("SAVE") == "OK"
-        grown(nodes)  # the engine outlives one of them
+        grown(nodes)  # the etcd cluster outlives one of them
         harness.case(without_a_copy, other, master, replica)
         harness.case(files_are_older, other, master, replica)
         harness.case(files_are_the_newest, other, master)

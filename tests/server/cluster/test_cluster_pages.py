@@ -111,7 +111,7 @@ def hands_over(machines, machine):
 
 
 def a_new_version(machines, earlier):
-    """Leaders change and slots move while nodes of both versions are there."""
+    """Primaries change and slots move while nodes of both versions are there."""
     for m in machines.values():
         m.install(administrator.PROGRAMS)
     (_, command), *_ = administrator.commands("upgrades.md", "Upgrade a cluster")

@@ -13,7 +13,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
-import cluster_engine  # noqa: E402
+import cluster_etcd  # noqa: E402
 import harness  # noqa: E402
 from cluster import SLOTS, FiledNode, agent_port, slot_of  # noqa: E402
 from cluster_nodes import (  # noqa: E402
@@ -23,7 +23,7 @@ from replica_group import is_held  # noqa: E402
 
 KEY = "key"
 HANDOVERS = 4  # the time from the new role to the new map is short, and not always met
-SPEAKS_S = 0.1  # until a node has written to the engine
+SPEAKS_S = 0.1  # until a node has written to the etcd cluster
 
 
 def silent_for_a_moment(a, b):
@@ -41,14 +41,14 @@ def silent_for_a_moment(a, b):
         harness.wait_for("it fails", fails)
         os.kill(sentinel, signal.SIGCONT)
         time.sleep(SPEAKS_S)
-        with harness.Connection(int(bus(a))) as c:  # its sentinel looks at the engine at once
+        with harness.Connection(int(bus(a))) as c:  # its sentinel looks at the etcd cluster at once
             assert c.command("SENTINEL", "NODE", "CHANGED", 0) == "OK"
         harness.wait_for("it is back", lambda: "fail" not in a.nodes()[other][1])
 
 
 def another_port(other, master):
-    """A node has its part of the engine under its old cluster-port: with another one it serves
-    nothing, and the log says what to set."""
+    """A node has its part of the etcd cluster under its old cluster-port: with another one it
+    serves nothing, and the log says what to set."""
 
     def start_with(port):
         master.end()
@@ -163,13 +163,13 @@ def rewritten_file(master, replica):
 
 
 def record_written_anew(replica):
-    """As when another replica has come or gone. The engine refuses a change of the master by the
-    old record; a replica that has answered OK leads all the same."""
+    """As when another replica has come or gone. The etcd cluster refuses a change of the master by
+    the old record; a replica that has answered OK leads all the same."""
 
     def is_ordered():
         folder, url, key = record_of(replica)
         put = {"key": base64.b64encode(b"/kvstash/" + key.encode()).decode(), "ignore_value": True}
-        assert "header" in cluster_engine.ask(folder, url, "/v3/kv/put", put)
+        assert "header" in cluster_etcd.ask(folder, url, "/v3/kv/put", put)
         return replica.command("CLUSTER", "FAILOVER") == "OK"
 
     wait_for_heirs(replica)
@@ -278,7 +278,7 @@ def order_waits_for_the_link(master, replica):
 
 
 def main():
-    with started(2, FiledNode) as (first, second):  # the first one has the engine
+    with started(2, FiledNode) as (first, second):  # the first one has the etcd cluster
         harness.case(silent_for_a_moment, first, second)
         every = "CLUSTER", "ADDSLOTSRANGE", 0, SLOTS - 1  # by its map slot 1 may still be taken
         harness.wait_for("all slots", lambda: second.command(*every) == "OK")

@@ -62,7 +62,7 @@ class Group:
         self.token = self.book.token
         self.outside.pause = 0.0
 
-    def leader(self):
+    def primary(self):
         return next((n for n in self.nodes if n.leads()), None)
 
     def another_leads(self):
@@ -124,16 +124,16 @@ def losses(group, number):
     book, key = group.book, group.book.key
     book.begin("%s-behind%d" % (group.tag, number))
     time.sleep(0.1)
-    lost = book.look_at(group.leader, key)
-    lasted, leaders = book.lasted(lost), sum(t > group.token for t in book.first)
+    lost = book.look_at(group.primary, key)
+    lasted, primaries = book.lasted(lost), sum(t > group.token for t in book.first)
     # on a busy machine further ones lose their lease, each with its last writes
-    assert lasted <= (LEASE_S + SLOW_S) * leaders, "%d lost over %.1f s" % (len(lost), lasted)
+    assert lasted <= (LEASE_S + SLOW_S) * primaries, "%d lost over %.1f s" % (len(lost), lasted)
     return len(lost)
 
 
 def cut_off(cluster, groups, number, rng):
     """A machine that has a master."""
-    masters = {g: g.leader() for g in groups}
+    masters = {g: g.primary() for g in groups}
     place = rng.choice(sorted({m.place for m in masters.values()}, key=lambda p: p.name))
     struck = [g for g in groups if masters[g].place is place]
     for g in groups:

@@ -174,8 +174,8 @@ def replace_agent(node, pid):
 
 
 def change_login(c):
-    """All nodes get another password at once. No agent ends for that: three of them run the engine,
-    without which masters cease to lead."""
+    """All nodes get another password at once. No agent ends for that: three of them run the etcd
+    cluster, without which masters cease to lead."""
     agents = [process_of(n, "kvstash-sentinel") for n in c.nodes]
     for words in (("ACL", "SETUSER", "link", ">new"), ("CONFIG", "SET", "masterauth", "new"),
                   ("ACL", "SETUSER", "link", "<" + LINK)):

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """test_cluster_successors.py - new, empty nodes replace those that had their names in
-cluster-members, and the engine's members follow the masters into different failure domains."""
+cluster-members, and the etcd cluster's members follow the masters into different failure
+domains."""
 import os
 import sys
 import tempfile
@@ -35,7 +36,7 @@ def wait_for_best_members(nodes):
 
     def are_best():
         nonlocal members
-        members = nodes.engine_members()
+        members = nodes.etcd_members()
         masters = {place for place, node in nodes.places.items() if node.leads()}
         harness.remarks.append("members: %s, masters: %s" % (members, masters))
         return (

@@ -169,8 +169,8 @@ def main():
     seed = int(sys.argv[2]) if len(sys.argv) > 2 else random.randrange(1 << 30)
     print("seed %d" % seed, flush=True)
     with cluster.Cluster(6, replicas=1) as c:
-        engine = "the cluster's engine can lose a member"
-        harness.wait_for(engine, lambda: all(members(n) == 3 for n in c.nodes))
+        etcd = "the cluster's engine can lose a member"
+        harness.wait_for(etcd, lambda: all(members(n) == 3 for n in c.nodes))
         clients = [Client(c.nodes, seed + n) for n in range(CLIENTS)]
         try:
             for x in clients:

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """test_cluster_tools.py - what redis-cli --cluster does besides making and changing a cluster: fix
 after accidents, import, call, backup, info, set-timeout. And what makes its slots move fast: steps
-that do not wait for the engine. Before that a master without replicas hangs, and a move of single
-keys is broken off. Case by case, with the same three masters."""
+that do not wait for the etcd cluster. Before that a master without replicas hangs, and a move of
+single keys is broken off. Case by case, with the same three masters."""
 import contextlib
 import json
 import os
@@ -13,7 +13,7 @@ import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import cluster  # noqa: E402
-import cluster_engine  # noqa: E402
+import cluster_etcd  # noqa: E402
 import cluster_nodes  # noqa: E402
 import harness  # noqa: E402
 
@@ -77,14 +77,14 @@ def claim_slot(c):
 
 
 def roster(node):
-    """As the engine has it, and its revision there."""
-    url = cluster_nodes.engine(node)["urls"].split(",")[0]
-    return cluster_engine.read_item(cluster_nodes.directory(node), url, "map")
+    """As the etcd cluster has it, and its revision there."""
+    url = cluster_nodes.etcd(node)["urls"].split(",")[0]
+    return cluster_etcd.read_item(cluster_nodes.directory(node), url, "map")
 
 
 @contextlib.contextmanager
 def standing(nodes):
-    """The engine answers nobody meanwhile."""
+    """The etcd cluster answers nobody meanwhile."""
     agents = [cluster_nodes.process_of(n, "kvstash-sentinel") for n in nodes]
     etcds = [child for agent in agents for child in harness.children_of(agent)]
     try:
@@ -110,8 +110,8 @@ def agent_rests(c):
     assert asked() - before < 50
 
 
-def import_without_engine(c):
-    """The new master takes keys at once; the engine learns of it when the old one is told."""
+def import_without_etcd(c):
+    """The new master takes keys at once; the etcd cluster learns of it when the old one is told."""
     source = next(n for n in c.nodes if SLOT in n.slots())
     target = next(n for n in c.nodes if n is not source)
     mark = "[%d-<-%s]" % (SLOT, source.id())
@@ -130,7 +130,7 @@ def import_without_engine(c):
     assert mark not in target.nodes()[target.id()] and not is_marked()
 
 
-def end_without_engine(c):
+def end_without_etcd(c):
     """Whoever said STABLE has been told that it failed: the new master takes keys again."""
     source = next(n for n in c.nodes if SLOT in n.slots())
     target = next(n for n in c.nodes if n is not source)
@@ -156,7 +156,7 @@ def stay_up(nodes, seconds):
         time.sleep(0.05)
 
 
-def serve_without_engine(c):
+def serve_without_etcd(c):
     """Its members are away for a while, as when all nodes are upgraded: no node is dead, and none
     says that the cluster is down; nor when an agent is restarted."""
     agents = [cluster_nodes.process_of(n, "kvstash-sentinel") for n in c.nodes]
@@ -167,23 +167,23 @@ def serve_without_engine(c):
         stay_up(c.nodes, 2)
 
 
-def tell_without_engine(c):
-    """A node goes by the roster that another one sends; not by that of another engine."""
+def tell_without_etcd(c):
+    """A node goes by the roster that another one sends; not by that of another etcd cluster."""
     node = c.nodes[0]
     slot = min(node.slots())
-    value, revision, engine = roster(node)
+    value, revision, etcd = roster(node)
     value["slots"][node.id()] = value["slots"][node.id()].replace(str(slot), str(slot + 1), 1)
     words = revision + 1, json.dumps(value)
     with standing(c.nodes), harness.Connection(int(cluster_nodes.bus(node))) as agent:
-        for other in engine + 1, "no number":
+        for other in etcd + 1, "no number":
             assert agent.command("SENTINEL", "NODE", "ROSTER", other, *words) == "OK"
         assert isinstance(
-            agent.command("SENTINEL", "NODE", "ROSTER", engine, 1, "{"), harness.Error
+            agent.command("SENTINEL", "NODE", "ROSTER", etcd, 1, "{"), harness.Error
         )
         assert slot in node.slots()
-        assert agent.command("SENTINEL", "NODE", "ROSTER", engine, *words) == "OK"
+        assert agent.command("SENTINEL", "NODE", "ROSTER", etcd, *words) == "OK"
         harness.wait_for("it goes by the roster", lambda: slot not in node.slots())
-    # the engine's next change is newer: import_without_engine makes one
+    # the etcd cluster's next change is newer: import_without_etcd makes one
 
 
 def give_to_and_fro(c, client):
@@ -448,7 +448,7 @@ def accidents(c):
 
 def main():
     with cluster.Cluster(3, node=cluster.FiledNode) as c:
-        serve_without_engine(c)  # most nodes have no member of it yet
+        serve_without_etcd(c)  # most nodes have no member of it yet
         accidents(c)
         client = cluster.Client(c.nodes)
         keys = ["key:%d" % n for n in range(KEYS)] + TAGGED
@@ -458,9 +458,9 @@ def main():
         claim_slot(c)
         cluster_nodes.three_vote(c.nodes)
         agent_rests(c)
-        tell_without_engine(c)
-        import_without_engine(c)
-        end_without_engine(c)
+        tell_without_etcd(c)
+        import_without_etcd(c)
+        end_without_etcd(c)
         give_to_and_fro(c, client)
         check(c, client, keys)
         for accident in fix_open_slots, fix_reshard, fix_uncovered, fix_dead_master:

@@ -3,7 +3,7 @@
 CLUSTER MIGRATION, while clients write values of all types, by scripts and in MULTI.
 
 With `kill` there is one more move each time, in whose middle one process dies, or a whole node,
-which starts again, or the engine stands still: at each step of a move, at either side. With
+which starts again, or the etcd cluster stands still: at each step of a move, at either side. With
 `replicas` one leads meanwhile; a write is confirmed when the replica has it, too (write-quorum).
 
 No write may be lost or counted twice, each slot has one owner, and no keys are left elsewhere."""
@@ -24,7 +24,7 @@ KILLS = "kill" in sys.argv
 REPLICAS = int("replicas" in sys.argv)
 FIRST, LAST = 0, 99  # the slots
 KEYS = 5000  # that nobody changes
-ENGINE_S = 8  # agents wait for 5 s
+ETCD_S = 8  # agents wait for 5 s
 STEPS = """waiting-for-ack receiving-snapshot waiting-for-paused failover-requested failover-granted
     success""".split()
 DEATHS = [  # which process, and does it belong to the node that gives the slots, or gets them?
@@ -90,12 +90,12 @@ def has_replica(master):
     return "state=online" in master.info("replication").get("slave0", "")
 
 
-def stop_engine(c):
+def stop_etcd(c):
     """For a while no transaction ends; what was asked of it may happen later."""
     found = [p for n in c.nodes for p, line in processes(n.process.pid).items() if "etcd " in line]
     for pid in found:
         harness.suspend(pid)
-    time.sleep(random.uniform(0, ENGINE_S))
+    time.sleep(random.uniform(0, ETCD_S))
     for pid in found:
         os.kill(pid, signal.SIGCONT)
 
@@ -103,7 +103,7 @@ def stop_engine(c):
 def kill(c, node, what):
     """One process; or all, and it starts again."""
     if what == "etcd":
-        stop_engine(c)
+        stop_etcd(c)
         return
     if what != "node":
         found = [p for p, line in processes(node.process.pid).items() if " %s" % what in line]

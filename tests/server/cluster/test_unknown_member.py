@@ -16,11 +16,11 @@ import harness  # noqa: E402
 
 
 def is_member(node):
-    return cluster_nodes.engine(node)["member"]
+    return cluster_nodes.etcd(node)["member"]
 
 
 def knows(node, other):
-    return other.id() in cluster_nodes.engine(node)["ways"]
+    return other.id() in cluster_nodes.etcd(node)["ways"]
 
 
 def it_returns(all_restart):

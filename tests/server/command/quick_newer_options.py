@@ -261,7 +261,7 @@ def the_zone_is_told(server):
 
 
 def replicas_send_clients_on(server):
-    """Those that say CLIENT CAPA redirect; the leader is one that is not there."""
+    """Those that say CLIENT CAPA redirect; the primary is one that is not there."""
     port = harness.free_port()
     with server.connect() as c, server.connect() as plain:
         c.command("SET", "k", "v")

@@ -409,24 +409,24 @@ def check_together(server, vectors, queries):
 
 
 def check_logged():
-    """A follower has each change, and a start after a loss of power finds it in the log."""
+    """A replica has each change, and a start after a loss of power finds it in the log."""
     made = dict(enumerate(make_vectors(random.Random(9), 300)))
     always = "--appendonly", "yes", "--appendfsync", "always"
-    with harness.Kvstash(*always) as leader, harness.Kvstash() as follower:
-        with leader.connect() as c:
+    with harness.Kvstash(*always) as primary, harness.Kvstash() as replica:
+        with primary.connect() as c:
             fill(c, "v", dict(list(made.items())[:100]))
-            assert follower.command("REPLICAOF", "127.0.0.1", leader.port) == "OK"
+            assert replica.command("REPLICAOF", "127.0.0.1", primary.port) == "OK"
             fill(c, "v", made, "SETATTR", "{}")
             c.pipeline([("VREM", "v", i) for i in range(0, 300, 7)])
             c.pipeline([("VSETATTR", "v", i, '{"n": %d}' % i) for i in range(0, 300, 5)])
             c.pipeline([("MULTI",), ("VADD", "v", "FP32", floats(made[7]), "7"), ("EXEC",)])
             digest = c.command("DEBUG", "DIGEST")
-        harness.wait_for("the same", lambda: follower.command("DEBUG", "DIGEST") == digest)
-        leader.kill_everything()
-        os.unlink(leader.region)
-        leader.start()
-        assert leader.command("DEBUG", "DIGEST") == digest
-        for server in leader, follower:
+        harness.wait_for("the same", lambda: replica.command("DEBUG", "DIGEST") == digest)
+        primary.kill_everything()
+        os.unlink(primary.region)
+        primary.start()
+        assert primary.command("DEBUG", "DIGEST") == digest
+        for server in primary, replica:
             with server.connect() as c:
                 check_links(c, "v")
 

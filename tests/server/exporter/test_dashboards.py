@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""test_dashboards.py - Debian's Prometheus scrapes a server under load, its follower and their
+"""test_dashboards.py - Debian's Prometheus scrapes a server under load, its replica and their
 sentinel: every query of the dashboards and every alert gives what it is to; and each metric of
 redis_exporter is there too, with the same value."""
 import contextlib
@@ -97,8 +97,8 @@ def work(connection, turn):
 def watched(server):
     """By a sentinel, whose metrics are on this port; then the servers belong to nobody again."""
     port = harness.free_port()
-    leader = types.SimpleNamespace(address="127.0.0.1", port=server.port)
-    sentinel = sentinels.Sentinel(leader, own=True, more=["prometheus-listen %d" % port])
+    primary = types.SimpleNamespace(address="127.0.0.1", port=server.port)
+    sentinel = sentinels.Sentinel(primary, own=True, more=["prometheus-listen %d" % port])
     try:
         harness.wait_for("the sentinel can work", lambda: answers(port, "/ready"))
         yield port
@@ -107,10 +107,10 @@ def watched(server):
         sentinel.end()
 
 
-def dashboards(server, follower, watcher):
+def dashboards(server, replica, watcher):
     config, port = os.path.join(server.dir, "prometheus.yml"), harness.free_port()
     with open(config, "w", encoding="ascii") as f:
-        f.write(CONFIG % (*RULES, server.metrics_port, follower.metrics_port, watcher))
+        f.write(CONFIG % (*RULES, server.metrics_port, replica.metrics_port, watcher))
     command = ["prometheus", "--config.file=" + config, "--web.listen-address=127.0.0.1:%d" % port,
                "--storage.tsdb.path=" + os.path.join(server.dir, "prometheus")]
     with harness.Beside(server, work), running(command, server.dir):
@@ -180,22 +180,22 @@ def main():
             raise harness.Skip("%s is not installed" % program)
     rules()
     mounted()
-    with exporting.Exporting("--appendonly", "yes") as server, exporting.Exporting() as follower:
-        follower.command("REPLICAOF", "127.0.0.1", server.port)
-        harness.wait_for("the link", lambda: follower.metrics()[0].get(
+    with exporting.Exporting("--appendonly", "yes") as server, exporting.Exporting() as replica:
+        replica.command("REPLICAOF", "127.0.0.1", server.port)
+        harness.wait_for("the link", lambda: replica.metrics()[0].get(
             ("redis_master_link_up", (("master_host", "127.0.0.1"),
                                       ("master_port", str(server.port))))) == 1)
         with watched(server) as watcher:
-            dashboards(server, follower, watcher)
+            dashboards(server, replica, watcher)
         for threshold in 1, 0:
             server.command("CONFIG", "SET", "latency-monitor-threshold", threshold)
             server.command("DEBUG", "SLEEP", "0.01")
         assert server.metrics()[0]["redis_latency_spike_duration_seconds",
                                    (("event_name", "command"),)] >= 0.01
-        for one in server, follower:  # without it, ours is the automatic limit
+        for one in server, replica:  # without it, ours is the automatic limit
             assert one.command("CONFIG", "SET", "maxmemory", "200mb") == "OK"
         same_as_redis_exporter(server)
-        same_as_redis_exporter(follower)
+        same_as_redis_exporter(replica)
 
 
 harness.run(main)

@@ -56,7 +56,7 @@ def children():
 
 def agent():
     with quiet_server("--cluster-enabled", "yes", "--bind", "127.0.0.1",
-                      "--cluster-port", sentinels.engine_port()) as server:
+                      "--cluster-port", sentinels.etcd_port()) as server:
         crash(find(server, "agent"), signal.SIGBUS)
 
 

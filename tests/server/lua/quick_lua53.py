@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Lua 5.3 beside 5.1: who asks for it gets it, and so does a text that only 5.3 can read. Integers
 have 64 bits on all ways, the sandbox and the limits are those of 5.1, and functions of both
-versions outlive workers, the server, and reach followers."""
+versions outlive workers, the server, and reach replicas."""
 import contextlib
 import os
 import signal
@@ -177,16 +177,16 @@ def outlive_all(server):
     functions_work(server)
 
 
-def reach_followers(server):
-    with harness.Kvstash(workers=1) as follower:
-        pair.follow(follower, server)
-        pair.wait_for_all(follower, server)
-        functions_work(follower)
+def reach_replicas(server):
+    with harness.Kvstash(workers=1) as replica:
+        pair.follow(replica, server)
+        pair.wait_for_all(replica, server)
+        functions_work(replica)
         with server.connect() as c:
             assert c.command("FUNCTION", "DELETE", "new") == "OK"
             load(c)
-        pair.wait_for_all(follower, server)
-        functions_work(follower)
+        pair.wait_for_all(replica, server)
+        functions_work(replica)
 
 
 def main():
@@ -196,7 +196,7 @@ def main():
         on_every_worker(server)
         can_be_killed(server)
         outlive_all(server)
-        reach_followers(server)
+        reach_replicas(server)
 
 
 harness.run(main)

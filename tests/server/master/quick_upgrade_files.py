@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""quick_upgrade_files.py - an upgrade costs neither the append-only file nor a follower anything:
+"""quick_upgrade_files.py - an upgrade costs neither the append-only file nor a replica anything:
 what was acknowledged with `appendfsync always` is on the disk, a BGSAVE that was under way is done,
-and followers go on without a full copy, whichever side is upgraded."""
+and replicas go on without a full copy, whichever side is upgraded."""
 import os
 import sys
 import tempfile
@@ -39,20 +39,20 @@ def save_is_done(program):
         assert server.info("persistence")["rdb_last_bgsave_status"] == "ok"
 
 
-def followers_go_on(program):
-    with successor.Upgradable() as leader, successor.Upgradable() as follower:
-        pair.follow(follower, leader)
-        leader.expect_logged("finished its full sync")
-        follower.expect_logged("at offset")  # 0, unless the leader sent a PING before the copy
-        for server in (leader, follower):
-            begun = [len(s.read_log()) for s in (leader, follower)]
-            with pair.Load(leader):
+def replicas_go_on(program):
+    with successor.Upgradable() as primary, successor.Upgradable() as replica:
+        pair.follow(replica, primary)
+        primary.expect_logged("finished its full sync")
+        replica.expect_logged("at offset")  # 0, unless the primary sent a PING before the copy
+        for server in (primary, replica):
+            begun = [len(s.read_log()) for s in (primary, replica)]
+            with pair.Load(primary):
                 time.sleep(0.2)
                 server.upgrade(program)
                 time.sleep(0.2)
-            pair.wait_for_all(follower, leader)
-            pair.same_data(leader, follower)
-            said = leader.read_log()[begun[0]:] + follower.read_log()[begun[1]:]
+            pair.wait_for_all(replica, primary)
+            pair.same_data(primary, replica)
+            said = primary.read_log()[begun[0]:] + replica.read_log()[begun[1]:]
             assert "full sync" not in said, said
 
 
@@ -60,7 +60,7 @@ def main():
     with tempfile.TemporaryDirectory() as folder:
         program = os.path.join(folder, "next")
         successor.make(program)
-        for part in (disk_has_all, save_is_done, followers_go_on):
+        for part in (disk_has_all, save_is_done, replicas_go_on):
             part(program)
             print(part.__name__)
 

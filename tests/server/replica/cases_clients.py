@@ -10,18 +10,18 @@ UNBLOCKED = harness.Error(
 )
 
 
-def follow(follower, leader):
-    follower.command("REPLICAOF", "127.0.0.1", leader.port)
+def follow(replica, primary):
+    replica.command("REPLICAOF", "127.0.0.1", primary.port)
     harness.wait_for(
-        "%s to follow" % follower.name,
-        lambda: follower.info("replication")["master_link_status"] == "up",
+        "%s to follow" % replica.name,
+        lambda: replica.info("replication")["master_link_status"] == "up",
     )
 
 
-def waits(leader, followers):
+def waits(primary, replicas):
     """WAIT counts who has the client's last write, and answers as soon as enough have it."""
-    n = len(followers)
-    with leader.connect() as c, leader.connect() as other:
+    n = len(replicas)
+    with primary.connect() as c, primary.connect() as other:
         took = []
         for i in range(20):
             other.command("SET", "other", i)
@@ -29,7 +29,7 @@ def waits(leader, followers):
             begin = time.monotonic()
             assert c.command("WAIT", n, 0) == n
             took.append(time.monotonic() - begin)
-            assert all(f.command("GET", "mine") == b"%d" % i for f in followers)
+            assert all(f.command("GET", "mine") == b"%d" % i for f in replicas)
         # who is not asked tells once a second what it has, so all but the first would wait
         harness.assert_within(0.5, min(took[1:]), "the quickest WAIT")
         assert c.command("WAIT", 0, 0) == n
@@ -44,15 +44,15 @@ def waits(leader, followers):
             "ERR value is not an integer or out of range"
         )
         assert c.command("WAIT", 1, -1) == harness.Error("ERR timeout is negative")
-    with followers[0].connect() as c:
+    with replicas[0].connect() as c:
         assert c.command("WAIT", 0, 0).text.startswith(
             "ERR WAIT cannot be used with replica instances."
         )
 
 
-def unblocks(leader, follower):
+def unblocks(primary, replica):
     """CLIENT UNBLOCK ends WAIT as Redis ends it; a client that leaves is no trouble."""
-    with leader.connect() as c, leader.connect() as other:
+    with primary.connect() as c, primary.connect() as other:
         c.command("SET", "a", 1)
         assert c.command("WAIT", 1, 0) == 1
         me = c.command("CLIENT", "ID")
@@ -67,15 +67,15 @@ def unblocks(leader, follower):
             assert c.read() == want
         c.send("WAIT", 5, 0)
         harness.wait_for(
-            "the client to wait", lambda: leader.info("clients")["blocked_clients"] == "1"
+            "the client to wait", lambda: primary.info("clients")["blocked_clients"] == "1"
         )
-    harness.wait_for("its end", lambda: leader.info("clients")["blocked_clients"] == "0")
-    assert follower.command("PING") == "PONG"
+    harness.wait_for("its end", lambda: primary.info("clients")["blocked_clients"] == "0")
+    assert replica.command("PING") == "PONG"
 
 
-def hears(leader, follower):
-    """A follower's clients hear what is published at the leader, which has no listeners itself."""
-    with follower.connect() as c, leader.connect() as p:
+def hears(primary, replica):
+    """A replica's clients hear what is published at the primary, which has no listeners itself."""
+    with replica.connect() as c, primary.connect() as p:
         c.command("SUBSCRIBE", "news")
         c.command("SSUBSCRIBE", "shard")
         c.command("PSUBSCRIBE", "n*")
@@ -97,8 +97,8 @@ def hears(leader, follower):
         for text in (b"three", b"four"):
             assert c.read() == [b"message", b"news", text]
             assert c.read() == [b"pmessage", b"n*", b"news", text]
-        assert follower.command("GET", "with") == b"it"
-        assert follower.command("PUBLISH", "news", "own") == 2
+        assert replica.command("GET", "with") == b"it"
+        assert replica.command("PUBLISH", "news", "own") == 2
         assert c.read() == [b"message", b"news", b"own"]
 
 
@@ -107,34 +107,34 @@ def clients(server, kind):
     return [dict(word.split("=", 1) for word in line.split(" ")) for line in lines]
 
 
-def listed(leader, follower):
+def listed(primary, replica):
     """Links stand among the clients, and CLIENT KILL closes them: they come again."""
-    full = leader.info("stats")["sync_full"]
-    there, here = clients(leader, "replica"), clients(follower, "master")
+    full = primary.info("stats")["sync_full"]
+    there, here = clients(primary, "replica"), clients(replica, "master")
     assert len(there) == 1 and there[0]["flags"] == "S" and there[0]["user"] == "default", there
     assert len(here) == 1 and here[0]["flags"] == "M" and here[0]["user"] == "(superuser)", here
-    assert here[0]["addr"] == "127.0.0.1:%d" % leader.port and here[0]["laddr"] == there[0]["addr"]
-    assert clients(leader, "master") == clients(follower, "replica") == []
-    assert all(c["flags"] == "N" for c in clients(leader, "normal"))
-    for server, kind in ((leader, "replica"), (follower, "master")):
-        old = clients(leader, "replica")[0]["id"]
+    assert here[0]["addr"] == "127.0.0.1:%d" % primary.port and here[0]["laddr"] == there[0]["addr"]
+    assert clients(primary, "master") == clients(replica, "replica") == []
+    assert all(c["flags"] == "N" for c in clients(primary, "normal"))
+    for server, kind in ((primary, "replica"), (replica, "master")):
+        old = clients(primary, "replica")[0]["id"]
         assert server.command("CLIENT", "KILL", "TYPE", kind) == 1
         harness.wait_for(
             "another link",
-            lambda o=old: [c for c in clients(leader, "replica") if c["id"] != o]
-            and follower.info("replication")["master_link_status"] == "up",
+            lambda o=old: [c for c in clients(primary, "replica") if c["id"] != o]
+            and replica.info("replication")["master_link_status"] == "up",
         )
-    assert leader.info("stats")["sync_full"] == full, "each time it went on where it was"
+    assert primary.info("stats")["sync_full"] == full, "each time it went on where it was"
 
 
-def counted(leader, follower):
-    """INFO tells of a leader's commands at its follower too, those of transactions among them."""
-    with leader.connect() as c:
+def counted(primary, replica):
+    """INFO tells of a primary's commands at its replica too, those of transactions among them."""
+    with primary.connect() as c:
         c.command("SET", "before", 1)
         assert c.command("WAIT", 2, 0) == 2, "what came before is counted by now"
-    follower.command("CONFIG", "RESETSTAT")
-    before = int(follower.info("stats")["total_commands_processed"])
-    with leader.connect() as c:
+    replica.command("CONFIG", "RESETSTAT")
+    before = int(replica.info("stats")["total_commands_processed"])
+    with primary.connect() as c:
         for i in range(5):
             c.command("GETSET", "counted", i)
         c.command("MULTI")
@@ -142,24 +142,24 @@ def counted(leader, follower):
         c.command("LPOP", "counted list")
         c.command("EXEC")
         assert c.command("WAIT", 2, 0) == 2
-    stats = follower.info("commandstats")
+    stats = replica.info("commandstats")
     calls = {name: int(text.split(",")[0].split("=")[1]) for name, text in stats.items()}
     assert calls["cmdstat_set"] == 5 and "cmdstat_getset" not in calls, calls
     assert calls["cmdstat_rpush"] == calls["cmdstat_lpop"] == 1, calls
-    assert int(follower.info("stats")["total_commands_processed"]) >= before + 7
-    assert leader.info("stats")["sync_full"] == "2"
-    leader.command("CONFIG", "RESETSTAT")
-    assert leader.info("stats")["sync_full"] == leader.info("stats")["sync_partial_ok"] == "0"
+    assert int(replica.info("stats")["total_commands_processed"]) >= before + 7
+    assert primary.info("stats")["sync_full"] == "2"
+    primary.command("CONFIG", "RESETSTAT")
+    assert primary.info("stats")["sync_full"] == primary.info("stats")["sync_partial_ok"] == "0"
 
 
-def ends_waits(server, leader):
+def ends_waits(server, primary):
     """Who waits at a server that begins to follow another one is told, and closed."""
     with server.connect() as a, server.connect() as b, server.connect() as c:
         a.send("BLPOP", "nothing", 0)
         b.send("XREAD", "BLOCK", 0, "STREAMS", "none", "$")
         c.send("WAIT", 7, 0)
         harness.wait_for("three to wait", lambda: server.info("clients")["blocked_clients"] == "3")
-        follow(server, leader)
+        follow(server, primary)
         for each in (a, b, c):
             assert each.read() == UNBLOCKED
             assert each.read_to_end() == b""

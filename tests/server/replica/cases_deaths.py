@@ -1,4 +1,4 @@
-"""cases_deaths.py - processes of leader and follower are killed again and again while clients
+"""cases_deaths.py - processes of primary and replica are killed again and again while clients
 write: nothing is lost, nothing is copied a second time, no process dies by itself.
 
     quick_replica.py cases_deaths 200    so many deaths
@@ -23,23 +23,23 @@ def kill_one(server, rng):
     harness.wait_for("a new %s" % name, lambda: pair.pids(server).get(name, pid) != pid)
 
 
-def killed(s, leader, follower):
+def killed(s, primary, replica):
     s.begin_anew()
     seed = random.randrange(1 << 30)
     print("seed", seed, flush=True)
     rng = random.Random(seed)
-    pair.follow(follower, leader)
-    ours = [s for s in (leader, follower) if isinstance(s, harness.Kvstash)]
-    with pair.Load(leader) as load:
+    pair.follow(replica, primary)
+    ours = [s for s in (primary, replica) if isinstance(s, harness.Kvstash)]
+    with pair.Load(primary) as load:
         for _ in range(max(1, harness.number(DEATHS) // len(CASES))):
             kill_one(rng.choice(ours), rng)
             time.sleep(rng.random() / 10)
     assert not load.errors, "writers were refused: %r" % load.errors[:3]
-    pair.wait_for_all(follower, leader)
-    pair.same_data(leader, follower)
-    partial = leader.info("stats")["sync_partial_ok"]
+    pair.wait_for_all(replica, primary)
+    pair.same_data(primary, replica)
+    partial = primary.info("stats")["sync_partial_ok"]
     print("%d batches, %s partial copies" % (load.batches, partial))
-    assert pair.full_copies(leader) == 1, "%d full copies" % pair.full_copies(leader)
+    assert pair.full_copies(primary) == 1, "%d full copies" % pair.full_copies(primary)
     for server in ours:
         assert not pair.own_deaths(server), pair.own_deaths(server)[:3]
 

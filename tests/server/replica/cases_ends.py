@@ -1,7 +1,7 @@
-"""cases_ends.py - a leader ends. SHUTDOWN waits for a follower that lags: INFO says for how long at
-most, it can be given up, and the follower has everything at the end. shutdown-timeout is the limit.
+"""cases_ends.py - a primary ends. SHUTDOWN waits for a replica that lags: INFO says for how long at
+most, it can be given up, and the replica has everything at the end. shutdown-timeout is the limit.
 A replica that waits so is not to lead.
-Or it is killed: its follower has all that its clients were told."""
+Or it is killed: its replica has all that its clients were told."""
 import os
 import signal
 import threading
@@ -9,7 +9,7 @@ import threading
 import harness
 import replica_pair as pair
 
-LEADERS, WRITERS = 4, 8
+PRIMARIES, WRITERS = 4, 8
 
 
 def left_ms(server):
@@ -18,58 +18,58 @@ def left_ms(server):
     return None if text is None else int(text)
 
 
-def follow(follower, leader):
-    follower.command("REPLICAOF", "127.0.0.1", leader.port)
+def follow(replica, primary):
+    replica.command("REPLICAOF", "127.0.0.1", primary.port)
     harness.wait_for(
-        "a follower", lambda: "state=online" in leader.info("replication").get("slave0", "")
+        "a follower", lambda: "state=online" in primary.info("replication").get("slave0", "")
     )
 
 
-def lag(follower, leader, key):
+def lag(replica, primary, key):
     """It is stopped, and lacks a write."""
-    os.kill(follower.process.pid, signal.SIGSTOP)
-    assert leader.command("SET", key, 1) == "OK"
+    os.kill(replica.process.pid, signal.SIGSTOP)
+    assert primary.command("SET", key, 1) == "OK"
 
 
-def begin_end(leader):
-    c = leader.connect()
+def begin_end(primary):
+    c = primary.connect()
     c.send("SHUTDOWN")
-    harness.wait_for("the end to wait", lambda: left_ms(leader) is not None)
+    harness.wait_for("the end to wait", lambda: left_ms(primary) is not None)
     return c
 
 
 def waits(s):
-    follower = s.redis
-    with harness.Kvstash("--shutdown-timeout", 60) as leader:
-        follow(follower, leader)
-        lag(follower, leader, "first")
-        c = begin_end(leader)
-        assert 0 < left_ms(leader) <= 60000
-        harness.wait_for("a blocked client", lambda: leader.info()["blocked_clients"] == "1")
-        assert leader.command("GET", "first") == b"1"
-        assert leader.command("SHUTDOWN", "ABORT") == "OK"
+    replica = s.redis
+    with harness.Kvstash("--shutdown-timeout", 60) as primary:
+        follow(replica, primary)
+        lag(replica, primary, "first")
+        c = begin_end(primary)
+        assert 0 < left_ms(primary) <= 60000
+        harness.wait_for("a blocked client", lambda: primary.info()["blocked_clients"] == "1")
+        assert primary.command("GET", "first") == b"1"
+        assert primary.command("SHUTDOWN", "ABORT") == "OK"
         assert c.read() == harness.Error("ERR Errors trying to SHUTDOWN. Check logs.")
-        assert left_ms(leader) is None
-        assert leader.command("SET", "second", 1) == "OK"
-        c = begin_end(leader)
-        os.kill(follower.process.pid, signal.SIGCONT)
+        assert left_ms(primary) is None
+        assert primary.command("SET", "second", 1) == "OK"
+        c = begin_end(primary)
+        os.kill(replica.process.pid, signal.SIGCONT)
         assert c.read_to_end() == b""
-        leader.wait_end()
-        leader.expect_logged("1 of 1 replicas are in sync")
-    assert follower.command("MGET", "first", "second") == [b"1", b"1"]
+        primary.wait_end()
+        primary.expect_logged("1 of 1 replicas are in sync")
+    assert replica.command("MGET", "first", "second") == [b"1", b"1"]
 
 
 def has_a_limit(s):
-    follower = s.redis
-    with harness.Kvstash("--shutdown-timeout", 1) as leader:
-        follow(follower, leader)
-        lag(follower, leader, "late")
-        with leader.connect() as c:
+    replica = s.redis
+    with harness.Kvstash("--shutdown-timeout", 1) as primary:
+        follow(replica, primary)
+        lag(replica, primary, "late")
+        with primary.connect() as c:
             c.send("SHUTDOWN")
-            leader.wait_end()
-        leader.expect_logged("Lagging replica 127.0.0.1:%d" % follower.port)
-        leader.expect_logged("0 of 1 replicas are in sync")
-        os.kill(follower.process.pid, signal.SIGCONT)
+            primary.wait_end()
+        primary.expect_logged("Lagging replica 127.0.0.1:%d" % replica.port)
+        primary.expect_logged("0 of 1 replicas are in sync")
+        os.kill(replica.process.pid, signal.SIGCONT)
 
 
 def is_not_to_lead(s):
@@ -93,10 +93,10 @@ def is_not_to_lead(s):
 class Writer(threading.Thread):
     """Counts a key of its own until its connection ends."""
 
-    def __init__(self, leader, key):
+    def __init__(self, primary, key):
         super().__init__()
         self.key, self.told = key, 0
-        self.connection = leader.connect()
+        self.connection = primary.connect()
         self.start()
 
     def run(self):
@@ -104,38 +104,38 @@ class Writer(threading.Thread):
             while True:
                 self.told = self.connection.command("INCR", self.key)
         except (OSError, EOFError):
-            pass  # the leader has died
+            pass  # the primary has died
 
 
-def kill_one(follower, number):
+def kill_one(replica, number):
     """Returns how many writes its clients were told of."""
-    with harness.Kvstash() as leader:
-        pair.follow(follower, leader)
-        writers = [Writer(leader, "count:%d:%d" % (number, n)) for n in range(WRITERS)]
+    with harness.Kvstash() as primary:
+        pair.follow(replica, primary)
+        writers = [Writer(primary, "count:%d:%d" % (number, n)) for n in range(WRITERS)]
         harness.wait_for("each is told of writes", lambda: all(w.told > 20 for w in writers))
-        os.kill(leader.process.pid, signal.SIGKILL)
+        os.kill(primary.process.pid, signal.SIGKILL)
         for w in writers:
             w.join()
-        leader.process.wait(harness.STOP_S)
+        primary.process.wait(harness.STOP_S)
 
         def lacks():
             return [
                 (w.key, w.told)
                 for w in writers
-                if int(follower.command("GET", w.key) or 0) < w.told
+                if int(replica.command("GET", w.key) or 0) < w.told
             ]
 
         harness.wait_for("the follower to have what they were told", lambda: not lacks())
-        leader.start()  # it has all that it told, too
-        assert all(int(leader.command("GET", w.key)) >= w.told for w in writers)
+        primary.start()  # it has all that it told, too
+        assert all(int(primary.command("GET", w.key)) >= w.told for w in writers)
         return sum(w.told for w in writers)
 
 
 def killed(s):
-    """A leader's first process is killed while clients write, and the others end with it. Its
-    follower still gets all that the clients were told, as behind a redis-server."""
-    told = sum(kill_one(s.second, n) for n in range(LEADERS))
-    print("%d leaders killed: %d writes, none lost" % (LEADERS, told))
+    """A primary's first process is killed while clients write, and the others end with it. Its
+    replica still gets all that the clients were told, as behind a redis-server."""
+    told = sum(kill_one(s.second, n) for n in range(PRIMARIES))
+    print("%d leaders killed: %d writes, none lost" % (PRIMARIES, told))
 
 
 CASES = waits, has_a_limit, is_not_to_lead, killed

@@ -1,6 +1,6 @@
 """cases_events.py - clients of a replica hear what happens to its keys, as at a replica
 that is a redis-server: keyspace notifications, invalidations of what they have cached, and the
-leader's commands in MONITOR."""
+primary's commands in MONITOR."""
 import harness
 
 CHANGES = (
@@ -12,19 +12,19 @@ CHANGES = (
 )
 
 
-def monitored(monitor, leader):
-    """The leader's commands up to FLUSHDB, without their times and its signs of life."""
+def monitored(monitor, primary):
+    """The primary's commands up to FLUSHDB, without their times and its signs of life."""
     lines = [""]
     while '"FLUSHDB"' not in lines[-1]:
         line = monitor.read().split(" ", 1)[1]
-        if "127.0.0.1:%d]" % leader.port in line and '"PING"' not in line:
+        if "127.0.0.1:%d]" % primary.port in line and '"PING"' not in line:
             lines.append(line)
     return lines
 
 
-def hear(replica, leader):
+def hear(replica, primary):
     """What clients are told: one that has cached four keys, one that listens, one that monitors."""
-    replica.command("REPLICAOF", "127.0.0.1", leader.port)
+    replica.command("REPLICAOF", "127.0.0.1", primary.port)
     link = "master_link_status"
     harness.wait_for("the link", lambda: replica.info("replication").get(link) == "up")
     with replica.connect() as caches, replica.connect() as listens, replica.connect() as monitor:
@@ -33,7 +33,7 @@ def hear(replica, leader):
         caches.command("CLIENT", "TRACKING", "ON")
         assert caches.command("MGET", "a", "b", "set", "last")[:2] == [None, None]
         listens.command("PSUBSCRIBE", "__key*")
-        with leader.connect() as c:
+        with primary.connect() as c:
             for change in CHANGES:
                 reply = c.command(*change)
                 assert not isinstance(reply, harness.Error), reply
@@ -42,7 +42,7 @@ def hear(replica, leader):
             heard.append(listens.read())
         while not told or told[-1] != [b"invalidate", None]:
             told.append(caches.read())
-        return heard, told, monitored(monitor, leader)
+        return heard, told, monitored(monitor, primary)
 
 
 def as_at_a_redis_server(s):

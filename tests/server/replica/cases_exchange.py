@@ -1,4 +1,4 @@
-"""cases_exchange.py - leader and follower change places, kv-stash and redis-server too: both have
+"""cases_exchange.py - primary and replica change places, kv-stash and redis-server too: both have
 the same data, nothing is copied a second time, and what a client was told of is there."""
 import threading
 
@@ -28,7 +28,7 @@ def fill(server):
 
 
 def change(server, round_):
-    """Changes that go to followers in other words than the client's."""
+    """Changes that go to replicas in other words than the client's."""
     with server.connect() as c:
         c.command("SPOP", "set")
         c.command("INCRBYFLOAT", "float", "0.1")
@@ -45,8 +45,8 @@ def change(server, round_):
         c.command("SWAPDB", 6, 7)
 
 
-def refuses(follower):
-    with follower.connect() as c:
+def refuses(replica):
+    with replica.connect() as c:
         assert c.command("SET", "a", "1") == harness.Error(
             "READONLY You can't write against a read only replica."
         )
@@ -57,19 +57,19 @@ def refuses(follower):
 
 
 def without_clients(s):
-    """Changes that go to followers in other words, each time from the other server."""
+    """Changes that go to replicas in other words, each time from the other server."""
     ours, redis = s.ours, s.redis
     fill(ours)
     pair.follow(redis, ours)
-    leader, follower = ours, redis
+    primary, replica = ours, redis
     for round_ in range(TIMES):
-        change(leader, round_)
-        pair.wait_for_all(follower, leader)
-        pair.same_data(leader, follower)
-        refuses(follower)
-        exchange(leader, follower)
-        pair.wait_for_all(leader, follower)
-        leader, follower = follower, leader
+        change(primary, round_)
+        pair.wait_for_all(replica, primary)
+        pair.same_data(primary, replica)
+        refuses(replica)
+        exchange(primary, replica)
+        pair.wait_for_all(primary, replica)
+        primary, replica = replica, primary
     assert pair.full_copies(ours) == 1, "the first copy is the only one"
     assert pair.full_copies(redis) == 0
 
@@ -102,11 +102,11 @@ def offset(server):
     return int(server.info("replication")["master_repl_offset"])
 
 
-def exchange(leader, follower):
-    """No write is under way: the follower has all that was told."""
-    with pair.at_rest(leader, follower):
-        assert follower.command("REPLICAOF", "NO", "ONE") == "OK"
-        assert leader.command("REPLICAOF", "127.0.0.1", follower.port) == "OK"
+def exchange(primary, replica):
+    """No write is under way: the replica has all that was told."""
+    with pair.at_rest(primary, replica):
+        assert replica.command("REPLICAOF", "NO", "ONE") == "OK"
+        assert primary.command("REPLICAOF", "127.0.0.1", replica.port) == "OK"
 
 
 def write_to_both(a, b):
@@ -114,20 +114,20 @@ def write_to_both(a, b):
     counters = [Counter((a, b), "counter%d" % i) for i in range(pair.WRITERS)]
     for c in counters:
         c.thread.start()
-    leader, follower = a, b
+    primary, replica = a, b
     for _ in range(TIMES):
-        exchange(leader, follower)
-        leader, follower = follower, leader
+        exchange(primary, replica)
+        primary, replica = replica, primary
         harness.wait_for(
-            "the link", lambda f=follower: f.info("replication")["master_link_status"] == "up"
+            "the link", lambda f=replica: f.info("replication")["master_link_status"] == "up"
         )
     for c in counters:
         c.stop = True
         c.thread.join(harness.REPLY_S)
-    pair.wait_for_all(follower, leader)
-    pair.same_data(leader, follower)
+    pair.wait_for_all(replica, primary)
+    pair.same_data(primary, replica)
     for c in counters:
-        assert int(leader.command("GET", c.key)) == c.told > 0, "%s is not %d" % (c.key, c.told)
+        assert int(primary.command("GET", c.key)) == c.told > 0, "%s is not %d" % (c.key, c.told)
     print("%d exchanges, %d writes" % (TIMES, sum(c.told for c in counters)))
     assert pair.full_copies(a) == 1 and pair.full_copies(b) == 0, (
         pair.full_copies(a),

@@ -43,9 +43,9 @@ def store(c, command, in_multi):
     assert not isinstance(replies[-1], harness.Error), (command, replies)
 
 
-def compare(leader, replicas, command):
+def compare(primary, replicas, command):
     for in_multi in False, True:
-        with leader.connect() as c:
+        with primary.connect() as c:
             store(c, command, in_multi)
             expected = c.command(*STORED)
             followed = c.command("WAIT", len(replicas), 1000 * harness.REPLY_S)
@@ -53,34 +53,34 @@ def compare(leader, replicas, command):
         for replica in replicas:
             got = replica.command(*STORED)
             assert got == expected, "%s at the %s that follows" % (command, replica.name)
-    assert leader.command("DEBUG", "LOADAOF") == "OK"
-    assert leader.command(*STORED) == expected, "%s in the append-only file" % command
+    assert primary.command("DEBUG", "LOADAOF") == "OK"
+    assert primary.command(*STORED) == expected, "%s in the append-only file" % command
 
 
-def leave_to_leader(leader, follower):
-    """A client of a replica that takes writes deletes no key of the leader by reading it."""
-    leader.command("FLUSHALL")
-    leader.command("SADD", "old", "a")
-    leader.command("PEXPIRE", "old", 1)
-    with harness.settings({"replica-read-only": "no"}, follower):
-        harness.wait_for("the key", lambda: follower.command("DBSIZE") == 1)
-        harness.wait_for("its end", lambda: follower.command("EXISTS", "old") == 0)
-        assert follower.command("SUNIONSTORE", "to", "old") == 0
-        assert follower.command("DBSIZE") == 1, "the replica has deleted its leader's key"
+def leave_to_primary(primary, replica):
+    """A client of a replica that takes writes deletes no key of the primary by reading it."""
+    primary.command("FLUSHALL")
+    primary.command("SADD", "old", "a")
+    primary.command("PEXPIRE", "old", 1)
+    with harness.settings({"replica-read-only": "no"}, replica):
+        harness.wait_for("the key", lambda: replica.command("DBSIZE") == 1)
+        harness.wait_for("its end", lambda: replica.command("EXISTS", "old") == 0)
+        assert replica.command("SUNIONSTORE", "to", "old") == 0
+        assert replica.command("DBSIZE") == 1, "the replica has deleted its leader's key"
 
 
-def at_followers_and_in_the_file(s):
-    leader, redis, ours = s.ours, s.redis, s.second
-    with harness.settings({"appendonly": "yes"}, leader):
-        leader.command("DEBUG", "SET-ACTIVE-EXPIRE", 0)
+def at_replicas_and_in_the_file(s):
+    primary, redis, ours = s.ours, s.redis, s.second
+    with harness.settings({"appendonly": "yes"}, primary):
+        primary.command("DEBUG", "SET-ACTIVE-EXPIRE", 0)
         for replica in redis, ours:
-            replica.command("REPLICAOF", "127.0.0.1", leader.port)
+            replica.command("REPLICAOF", "127.0.0.1", primary.port)
             link = "master_link_status"
             harness.wait_for("link", lambda r=replica: r.info("replication").get(link) == "up")
         for command in STORE.strip().split("\n"):
-            compare(leader, (redis, ours), command)
-        leave_to_leader(leader, ours)
-        leader.command("DEBUG", "SET-ACTIVE-EXPIRE", 1)
+            compare(primary, (redis, ours), command)
+        leave_to_primary(primary, ours)
+        primary.command("DEBUG", "SET-ACTIVE-EXPIRE", 1)
 
 
-CASES = (at_followers_and_in_the_file,)
+CASES = (at_replicas_and_in_the_file,)

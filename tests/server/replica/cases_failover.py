@@ -1,4 +1,4 @@
-"""cases_failover.py - FAILOVER: a leader and its follower change places without a lost write or a
+"""cases_failover.py - FAILOVER: a primary and its replica change places without a lost write or a
 full copy, whichever of them is redis-server; and what is refused, is broken off, or takes too
 long."""
 import os
@@ -8,11 +8,11 @@ import threading
 import harness
 
 
-def follow(follower, leader):
-    follower.command("REPLICAOF", "127.0.0.1", leader.port)
+def follow(replica, primary):
+    replica.command("REPLICAOF", "127.0.0.1", primary.port)
     harness.wait_for(
-        "%s to follow" % follower.name,
-        lambda: follower.info("replication")["master_link_status"] == "up",
+        "%s to follow" % replica.name,
+        lambda: replica.info("replication")["master_link_status"] == "up",
     )
 
 
@@ -27,7 +27,7 @@ def refused(server, *words):
 
 
 def refusals(ours, redis, *words):
-    """The same errors from both, with or without a follower."""
+    """The same errors from both, with or without a replica."""
     nobody = harness.silent_port()
     for words in (
         ["ABORT"],
@@ -54,87 +54,87 @@ def write(server, done, written):
             written[0] = i
 
 
-def exchange(leader, follower, *words):
+def exchange(primary, replica, *words):
     """Clients write until the very moment."""
-    full = [s.info("stats")["sync_full"] for s in (leader, follower)]
+    full = [s.info("stats")["sync_full"] for s in (primary, replica)]
     done, written = threading.Event(), [0]
-    thread = threading.Thread(target=write, args=(leader, done, written))
+    thread = threading.Thread(target=write, args=(primary, done, written))
     thread.start()
     try:
         harness.wait_for("some writes", lambda: written[0] > 100)
-        assert leader.command("FAILOVER", *words) == "OK"
+        assert primary.command("FAILOVER", *words) == "OK"
         harness.wait_for(
-            "%s to lead" % follower.name, lambda: follower.info("replication")["role"] == "master"
+            "%s to lead" % replica.name, lambda: replica.info("replication")["role"] == "master"
         )
         harness.wait_for(
-            "%s to follow" % leader.name,
-            lambda: leader.info("replication").get("master_link_status") == "up",
+            "%s to follow" % primary.name,
+            lambda: primary.info("replication").get("master_link_status") == "up",
         )
-        harness.wait_for("its end", lambda: state(leader) == "no-failover")
+        harness.wait_for("its end", lambda: state(primary) == "no-failover")
     finally:
         done.set()
         thread.join()
-    assert follower.command("GET", "count") == b"%d" % written[0], "no write is lost"
-    assert leader.command("GET", "count") == b"%d" % written[0]
+    assert replica.command("GET", "count") == b"%d" % written[0], "no write is lost"
+    assert primary.command("GET", "count") == b"%d" % written[0]
     assert [
-        s.info("stats")["sync_full"] for s in (leader, follower)
+        s.info("stats")["sync_full"] for s in (primary, replica)
     ] == full, "nothing is copied again"
-    assert follower.command("SET", "new", follower.name) == "OK"
+    assert replica.command("SET", "new", replica.name) == "OK"
     harness.wait_for(
-        "the new leader's writes", lambda: leader.command("GET", "new") == follower.name.encode()
+        "the new leader's writes", lambda: primary.command("GET", "new") == replica.name.encode()
     )
 
 
-def breaks_off(leader, follower, pid):
-    """While the follower stands still, writes wait; then all is as before."""
+def breaks_off(primary, replica, pid):
+    """While the replica stands still, writes wait; then all is as before."""
     harness.suspend(pid)
     try:
-        with leader.connect() as c:
+        with primary.connect() as c:
             c.command("SET", "behind", 1)
-            assert leader.command("FAILOVER", "TIMEOUT", 300) == "OK"
+            assert primary.command("FAILOVER", "TIMEOUT", 300) == "OK"
             assert c.command("SET", "after", "the time") == "OK"
-            assert state(leader) == "no-failover"
-            assert "not a replica" in refused(leader, "TO", "127.0.0.1", follower.port + 2**32).text
-            assert leader.command("FAILOVER", "TIMEOUT", 2**63 - 1) == "OK"
-            assert state(leader) == "waiting-for-sync"
-            assert leader.command("FAILOVER", "ABORT") == "OK"
-            assert leader.command("FAILOVER") == "OK"
-            assert state(leader) == "waiting-for-sync"
-            assert refused(leader).text == "ERR FAILOVER already in progress."
+            assert state(primary) == "no-failover"
+            assert "not a replica" in refused(primary, "TO", "127.0.0.1", replica.port + 2**32).text
+            assert primary.command("FAILOVER", "TIMEOUT", 2**63 - 1) == "OK"
+            assert state(primary) == "waiting-for-sync"
+            assert primary.command("FAILOVER", "ABORT") == "OK"
+            assert primary.command("FAILOVER") == "OK"
+            assert state(primary) == "waiting-for-sync"
+            assert refused(primary).text == "ERR FAILOVER already in progress."
             assert (
-                leader.command("REPLICAOF", "NO", "ONE").text
+                primary.command("REPLICAOF", "NO", "ONE").text
                 == "ERR REPLICAOF not allowed while failing over."
             )
             c.send("SET", "after", "the end")
-            assert leader.command("FAILOVER", "ABORT") == "OK"
-            assert c.read() == "OK" and state(leader) == "no-failover"
+            assert primary.command("FAILOVER", "ABORT") == "OK"
+            assert c.read() == "OK" and state(primary) == "no-failover"
     finally:
         os.kill(pid, signal.SIGCONT)
-    assert leader.info("replication")["role"] == "master"
+    assert primary.info("replication")["role"] == "master"
 
 
-def successor_dies(leader, follower, other):
-    """Before it has answered: whoever names another leader need not know of the failover."""
-    os.kill(follower.process.pid, signal.SIGSTOP)
+def successor_dies(primary, replica, other):
+    """Before it has answered: whoever names another primary need not know of the failover."""
+    os.kill(replica.process.pid, signal.SIGSTOP)
     try:
-        words = "TO", "127.0.0.1", follower.port, "TIMEOUT", 100, "FORCE"
-        assert leader.command("FAILOVER", *words) == "OK"
-        harness.wait_for("its order", lambda: state(leader) == "failover-in-progress")
-        text = leader.command("REPLICAOF", "127.0.0.1", follower.port).text
+        words = "TO", "127.0.0.1", replica.port, "TIMEOUT", 100, "FORCE"
+        assert primary.command("FAILOVER", *words) == "OK"
+        harness.wait_for("its order", lambda: state(primary) == "failover-in-progress")
+        text = primary.command("REPLICAOF", "127.0.0.1", replica.port).text
         assert text == "ERR REPLICAOF not allowed while failing over."
-        assert leader.command("REPLICAOF", "127.0.0.1", other.port) == "OK"
-        assert state(leader) == "no-failover"
+        assert primary.command("REPLICAOF", "127.0.0.1", other.port) == "OK"
+        assert state(primary) == "no-failover"
         harness.wait_for(
             "the other leader",
-            lambda: leader.info("replication").get("master_link_status") == "up",
+            lambda: primary.info("replication").get("master_link_status") == "up",
         )
-        assert leader.command("REPLICAOF", "NO", "ONE") == "OK"
-        assert leader.command("SET", "after", "all") == "OK"
+        assert primary.command("REPLICAOF", "NO", "ONE") == "OK"
+        assert primary.command("SET", "after", "all") == "OK"
     finally:
-        os.kill(follower.process.pid, signal.SIGCONT)
+        os.kill(replica.process.pid, signal.SIGCONT)
     # It may be asking for a full copy by now, which the next case must not count.
-    assert follower.command("REPLICAOF", "NO", "ONE") == "OK"
-    harness.wait_for("it has gone", lambda: leader.command("CLIENT", "LIST").count(b"\n") == 1)
+    assert replica.command("REPLICAOF", "NO", "ONE") == "OK"
+    harness.wait_for("it has gone", lambda: primary.command("CLIENT", "LIST").count(b"\n") == 1)
 
 
 def places_are_changed(s):
@@ -153,21 +153,21 @@ def places_are_changed(s):
 
 
 def stream_is_empty(_):
-    """All keys are in the full copy, and the follower is still loading it."""
+    """All keys are in the full copy, and the replica is still loading it."""
     quiet = ("--repl-ping-replica-period", 3600, "--repl-diskless-sync-delay", 0)
-    with harness.Kvstash(*quiet) as leader, \
-            harness.Kvstash(*quiet, "--key-load-delay", 100000) as follower:
-        assert leader.command("DEBUG", "POPULATE", 10) == "OK"
-        assert follower.command("REPLICAOF", "127.0.0.1", leader.port) == "OK"
+    with harness.Kvstash(*quiet) as primary, \
+            harness.Kvstash(*quiet, "--key-load-delay", 100000) as replica:
+        assert primary.command("DEBUG", "POPULATE", 10) == "OK"
+        assert replica.command("REPLICAOF", "127.0.0.1", primary.port) == "OK"
         harness.wait_for(
-            "the copy", lambda: "state=online" in leader.info("replication").get("slave0", "")
+            "the copy", lambda: "state=online" in primary.info("replication").get("slave0", "")
         )
-        assert leader.info("replication")["master_repl_offset"] == "0"
-        assert leader.command("FAILOVER") == "OK"
-        harness.wait_for("its end", lambda: state(leader) == "no-failover")
-        assert follower.info("replication")["role"] == "master"
-        assert follower.command("SET", "new", 1) == "OK"
-        harness.wait_for("all keys", lambda: leader.command("DBSIZE") == 11)
+        assert primary.info("replication")["master_repl_offset"] == "0"
+        assert primary.command("FAILOVER") == "OK"
+        harness.wait_for("its end", lambda: state(primary) == "no-failover")
+        assert replica.info("replication")["role"] == "master"
+        assert replica.command("SET", "new", 1) == "OK"
+        harness.wait_for("all keys", lambda: primary.command("DBSIZE") == 11)
 
 
 CASES = (places_are_changed, stream_is_empty)

@@ -1,6 +1,6 @@
-"""cases_names.py - leaders that are given by name. A name server that says nothing holds up nobody:
-not this server's followers, and not the next order. Needs root, for a resolv.conf that only one
-server sees. (Members that are given by name: cases_votes_losses.py.)"""
+"""cases_names.py - primaries that are given by name. A name server that says nothing holds up
+nobody: not this server's replicas, and not the next order. Needs root, for a resolv.conf that only
+one server sees. (Members that are given by name: cases_votes_losses.py.)"""
 import os
 import socket
 import time
@@ -23,15 +23,15 @@ class Deaf(harness.Kvstash):
         return ["unshare", "--mount", "sh", "-c", inside, own, *super().arguments()]
 
 
-def nobody_waits(server, follower, name_server):
-    pair.follow(follower, server)
+def nobody_waits(server, replica, name_server):
+    pair.follow(replica, server)
     server.command("REPLICAOF", "leader.example", 6379)
     assert name_server.recv(512)
     begun = time.monotonic()
     assert server.command("REPLICAOF", "NO", "ONE") == "OK"
-    pair.wait_for_all(follower, server)
+    pair.wait_for_all(replica, server)
     harness.assert_within(SOON_S, time.monotonic() - begun, "REPLICAOF NO ONE during a look-up")
-    follower.command("REPLICAOF", "NO", "ONE")
+    replica.command("REPLICAOF", "NO", "ONE")
 
 
 def unknown(server):
@@ -40,7 +40,7 @@ def unknown(server):
     server.command("REPLICAOF", "NO", "ONE")
 
 
-def names_of_leaders(s):
+def names_of_primaries(s):
     if os.getuid() != 0:
         print("skipped: a resolv.conf of one's own needs root")
         return
@@ -51,4 +51,4 @@ def names_of_leaders(s):
             unknown(server)
 
 
-CASES = (names_of_leaders,)
+CASES = (names_of_primaries,)

@@ -1,5 +1,5 @@
 """cases_quorum.py - with write-quorum a reply leaves only when enough servers have what it tells:
-not without followers, not while they stand still, and not at a leader that has become a follower
+not without replicas, not while they stand still, and not at a primary that has become a replica
 meanwhile. With CLIENT WRITE-QUORUM one connection chooses that for itself."""
 import os
 import select
@@ -13,13 +13,13 @@ from replica_group import SHORT_S, freeze, is_held
 QUORUM = {"write-quorum": 2}
 
 
-def follow(follower, leader):
-    follower.command("REPLICAOF", "127.0.0.1", leader.port)
-    harness.wait_for("the link", lambda: follower.info("replication")["master_link_status"] == "up")
+def follow(replica, primary):
+    replica.command("REPLICAOF", "127.0.0.1", primary.port)
+    harness.wait_for("the link", lambda: replica.info("replication")["master_link_status"] == "up")
 
 
 def who_waits(s):
-    """Who waits for data gets it when a follower has it, too."""
+    """Who waits for data gets it when a replica has it, too."""
     a, b = s.begin_anew().ours, s.second
     follow(b, a)
     with harness.settings(QUORUM, a):

@@ -1,4 +1,4 @@
-"""cases_quorum_seen.py - with write-quorum nobody is told of a change that only the leader has, by
+"""cases_quorum_seen.py - with write-quorum nobody is told of a change that only the primary has, by
 whatever command he looks at it."""
 import contextlib
 import os
@@ -14,14 +14,14 @@ QUORUM = {"write-quorum": 2}
 
 
 @contextlib.contextmanager
-def alone(leader, follower, *change):
-    """Within it the leader has made a change that the follower does not get."""
-    with leader.connect() as c:
-        freeze(follower, signal.SIGSTOP)
+def alone(primary, replica, *change):
+    """Within it the primary has made a change that the replica does not get."""
+    with primary.connect() as c:
+        freeze(replica, signal.SIGSTOP)
         c.send(*change)
-        harness.wait_for("the change", lambda: is_held(leader, "DBSIZE"))
+        harness.wait_for("the change", lambda: is_held(primary, "DBSIZE"))
         yield
-        freeze(follower, signal.SIGCONT)
+        freeze(replica, signal.SIGCONT)
         c.read()
 
 
@@ -88,7 +88,7 @@ def administer(a, b):
 
 
 def flush(a, b):
-    """FLUSHALL has emptied the leader, and waits for the save that it makes then."""
+    """FLUSHALL has emptied the primary, and waits for the save that it makes then."""
     assert a.command("CONFIG", "SET", "save", "3600 1") == "OK" == a.command("SET", "key", "old")
     persister = process_of(a, "kvstash persister")
     with a.connect() as c, a.connect() as admin:
@@ -107,7 +107,7 @@ def flush(a, b):
 
 
 def lead_twice(a, b):
-    """The leader loses a write, because it follows another server for a while. The worker that has
+    """The primary loses a write, because it follows another server for a while. The worker that has
     the reply sees it lead before and after that."""
     with connect_to(a, 0) as c, connect_to(a, 1) as admin:
         (worker, _), replicator = of(admin, 0), process_of(b, "kvstash replicator")
@@ -116,11 +116,11 @@ def lead_twice(a, b):
         harness.wait_for("the change", lambda: is_held(a, "GET", "lost"))
         harness.suspend(worker)
         os.kill(replicator, signal.SIGKILL)  # with what has come to its socket
-        for leader, follower, told in (b, a, admin), (a, b, b):
-            (admin if leader is a else b).command("REPLICAOF", "NO", "ONE")
-            assert told.command("REPLICAOF", "127.0.0.1", leader.port) == "OK"
+        for primary, replica, told in (b, a, admin), (a, b, b):
+            (admin if primary is a else b).command("REPLICAOF", "NO", "ONE")
+            assert told.command("REPLICAOF", "127.0.0.1", primary.port) == "OK"
             harness.wait_for(
-                "%d follows" % follower.port,
+                "%d follows" % replica.port,
                 lambda t=told: b"master_link_status:up" in t.command("INFO", "replication"),
             )
         os.kill(worker, signal.SIGCONT)

@@ -1,4 +1,4 @@
-"""cases_tools.py - redis-cli as a follower: --rdb, --functions-rdb and --replica; and what PUBLISH
+"""cases_tools.py - redis-cli as a replica: --rdb, --functions-rdb and --replica; and what PUBLISH
 leaves out of the append-only file."""
 import os
 import subprocess
@@ -45,7 +45,7 @@ def copies(server):
 
 
 def shows_stream(server):
-    """redis-cli --replica prints each command that followers get; a database is selected once."""
+    """redis-cli --replica prints each command that replicas get; a database is selected once."""
     with subprocess.Popen(
         ["stdbuf", "-oL", "redis-cli", "-p", str(server.port), "--replica"],
         stdout=subprocess.PIPE,
@@ -78,7 +78,7 @@ def shows_stream(server):
 
 
 def messages_are_no_data(s):
-    """PUBLISH goes to followers, and not into the file; replies that wait for the disk come all the
+    """PUBLISH goes to replicas, and not into the file; replies that wait for the disk come all the
     same."""
     redis = s.redis
     with harness.Kvstash("--appendonly", "yes", "--appendfsync", "always") as server:

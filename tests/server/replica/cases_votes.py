@@ -1,5 +1,5 @@
 """cases_votes.py - a group of quorum-members: what a client was told survives, whichever member is
-told to lead, and a leader that was replaced, or that nobody follows, answers nobody. Case by case,
+told to lead, and a primary that was replaced, or that nobody follows, answers nobody. Case by case,
 with three servers that have no files."""
 import signal
 
@@ -22,7 +22,7 @@ def is_answered(connection, *command):
         connection.close()
 
 
-def first_leader(group):
+def first_primary(group):
     """It waits for a majority."""
     a, b, c = group
     a.start()
@@ -36,39 +36,39 @@ def first_leader(group):
     assert a.command("SET", "first", 1) == "OK"
 
 
-def refuses(leader, *words):
+def refuses(primary, *words):
     """With an error that says who is missing."""
-    with leader.connect() as c:
+    with primary.connect() as c:
         got = c.command(*words)
     return isinstance(got, harness.Error) and "MASTERDOWN" in got.text and "majority" in got.text
 
 
 def nobody_follows(group):
     """It runs nothing and says why, and what it took for clients that have gone goes back."""
-    leader, *followers = led(group)
-    assert leader.command("RPUSH", "jobs", *range(JOBS)) == JOBS
-    for f in followers:
+    primary, *replicas = led(group)
+    assert primary.command("RPUSH", "jobs", *range(JOBS)) == JOBS
+    for f in replicas:
         f.freeze(signal.SIGSTOP)
-    workers = [leader.connect() for _ in range(WORKERS)]
-    for w in workers:  # before the leader's lease is over
+    workers = [primary.connect() for _ in range(WORKERS)]
+    for w in workers:  # before the primary's lease is over
         w.send("BLPOP", "jobs", 1)
     for words in (("GET", "first"), ("SET", "first", 2), ("BLPOP", "jobs", 1), ("EVAL", "", 0)):
-        harness.wait_for("%s is refused" % words[0], lambda w=words: refuses(leader, *w))
-    assert leader.command("PING") == "PONG"
-    leader.expect_logged("no majority of the group")
+        harness.wait_for("%s is refused" % words[0], lambda w=words: refuses(primary, *w))
+    assert primary.command("PING") == "PONG"
+    primary.expect_logged("no majority of the group")
     for w in workers:
         w.close()
-    for f in followers:
+    for f in replicas:
         f.freeze(signal.SIGCONT)
-    harness.wait_for("it answers again", lambda: leader.command("GET", "first") == b"1")
-    harness.wait_for("all jobs are there", lambda: leader.command("LLEN", "jobs") == JOBS)
-    for f in followers:
-        harness.wait_for("it follows", lambda f=f: follows(f, leader))
+    harness.wait_for("it answers again", lambda: primary.command("GET", "first") == b"1")
+    harness.wait_for("all jobs are there", lambda: primary.command("LLEN", "jobs") == JOBS)
+    for f in replicas:
+        harness.wait_for("it follows", lambda f=f: follows(f, primary))
 
 
 def writers_pause(group):
-    """A leader whose writers CLIENT PAUSE has stopped hands over: they are told at once, and it
-    runs what the new leader says, however long the pause was to last."""
+    """A primary whose writers CLIENT PAUSE has stopped hands over: they are told at once, and it
+    runs what the new primary says, however long the pause was to last."""
     old, new, third = led(group)
     with old.connect() as writer:
         assert writer.command("SET", "a", 1) == "OK"
@@ -99,7 +99,7 @@ def lacks_what_was_told(group):
     b.freeze(signal.SIGCONT)
     lead(b)
     b.expect_logged("has newer data")
-    held = b.is_held("GET", "told")  # unless c has looked for the new leader by then
+    held = b.is_held("GET", "told")  # unless c has looked for the new primary by then
     assert held or follows(c, b), "it answers though nobody follows it"
     follow(b, c)
     assert b.command("MGET", "first", "told") == [b"1", b"1"], "what a client was told is lost"
@@ -124,8 +124,8 @@ def all_power_is_lost(group):
     a.start()
     b.start(a)
     c.start(a)
-    leader = elected(*group)  # any: whom the others were to follow counts at their first start
-    assert int(leader.info()["quorum_token"]) > token, "a token was given twice"
+    primary = elected(*group)  # any: whom the others were to follow counts at their first start
+    assert int(primary.info()["quorum_token"]) > token, "a token was given twice"
 
 
 CASES = nobody_follows, writers_pause, lacks_what_was_told, all_power_is_lost

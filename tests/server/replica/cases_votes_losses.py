@@ -131,8 +131,8 @@ def servers_become_a_group(_):
 
 
 def power_fails_everywhere(group):
-    """Three logs are left. That of a deposed leader is the longest; what its followers' next leader
-    has told clients counts."""
+    """Three logs are left. That of a deposed primary is the longest; what its replicas' next
+    primary has told clients counts."""
     a, b, c = led(group)
     for m in (b, c):
         m.freeze(signal.SIGSTOP)
@@ -176,9 +176,9 @@ def the_stale_one_loads_first(group):
         decided = "wait for 127.0.0.1", "this server is now the primary"
         harness.wait_for("c has asked", lambda: any(w in c.log()[since:] for w in decided))
     elected(*group)
-    leader = led(group)[0]
-    assert leader.command("GET", "missed") == b"1", "what a client was told is lost"
-    assert leader.command("DEL", *slow_loads.KEYS) == len(slow_loads.KEYS)
+    primary = led(group)[0]
+    assert primary.command("GET", "missed") == b"1", "what a client was told is lost"
+    assert primary.command("DEL", *slow_loads.KEYS) == len(slow_loads.KEYS)
 
 
 CASES = (a_token_without_its_data, a_promise_that_cannot_be_read,

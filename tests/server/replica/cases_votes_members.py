@@ -12,15 +12,15 @@ from replica_group import expect_greeting, follow, follows, has_list, lead, lead
 LEASE_S = 1.5  # longer than one
 
 
-def in_vain(member, leader, why):
+def in_vain(member, primary, why):
     """It is told to lead, cannot, and does not disturb the one that does."""
-    token = leader.info()["quorum_token"]
+    token = primary.info()["quorum_token"]
     with member.connect() as c:
         c.send("REPLICAOF", "NO", "ONE")
         harness.wait_for("its reason", lambda: why in member.log()[member.server.earlier:])
-        assert leader.command("INCR", "served") > 0
-    assert leads(leader) and leader.info()["quorum_token"] == token
-    follow(leader, member)
+        assert primary.command("INCR", "served") > 0
+    assert leads(primary) and primary.info()["quorum_token"] == token
+    follow(primary, member)
 
 
 def a_wrong_list(group):
@@ -82,19 +82,19 @@ def answers_of_whom_nobody_follows(group):
 
 
 def a_sentinel_that_has_lost_the_group(group):
-    """No sentinel has asked for some seconds: the leader tells one what it called the group, and
+    """No sentinel has asked for some seconds: the primary tells one what it called the group, and
     who is in it, and where it is itself."""
     a, *_ = led(group)
     expect_greeting(a, a.port)
 
 
-def answers(leader):
+def answers(primary):
     """False: it has no lease at this moment, as on a busy machine now and then."""
-    return isinstance(leader.command("DBSIZE"), int)
+    return isinstance(primary.command("DBSIZE"), int)
 
 
 def reads_go_on(group):
-    """While writes pause, for whatever reason, the leader gets leases."""
+    """While writes pause, for whatever reason, the primary gets leases."""
     c, b, _ = led(group)
     c.command("CLIENT", "PAUSE", 600000, "WRITE")
     time.sleep(LEASE_S)
@@ -109,7 +109,8 @@ def reads_go_on(group):
 
 
 def another_one_is_elected(group):
-    """While b waits for a, to which it is to hand over: that ends, and b follows the new leader."""
+    """While b waits for a, to which it is to hand over: that ends, and b follows the new
+    primary."""
     b, a, c = led(group)
     a.freeze(signal.SIGSTOP)
     assert b.command("FAILOVER", "TO", "127.0.0.1", a.port) == "OK"
@@ -125,15 +126,15 @@ def pid_of(member, process):
     return int(member.info("processes")[process].split("pid=")[1].split(",")[0])
 
 
-def needs(follower, leader):
-    """The leader confirms no write without this one."""
-    harness.wait_for("a write", lambda: leader.command("SET", "both", 1) == "OK")
-    follower.freeze(signal.SIGSTOP)
-    harness.wait_for("a held write", lambda: leader.is_held("SET", "one", 1))
-    follower.freeze(signal.SIGCONT)
+def needs(replica, primary):
+    """The primary confirms no write without this one."""
+    harness.wait_for("a write", lambda: primary.command("SET", "both", 1) == "OK")
+    replica.freeze(signal.SIGSTOP)
+    harness.wait_for("a held write", lambda: primary.is_held("SET", "one", 1))
+    replica.freeze(signal.SIGCONT)
 
 
-def a_leader_that_is_taken_out(group):
+def a_primary_that_is_taken_out(group):
     """It has no vote any more: both others must have what it tells, of whom two elect the next
     one. The successor of its replicator knows that, and so does its next version."""
     c, a, b = led(group)
@@ -162,7 +163,7 @@ def a_leader_that_is_taken_out(group):
     follow(c, a, b)
 
 
-def a_follower_that_is_taken_out(group):
+def a_replica_that_is_taken_out(group):
     """When it is told to lead it finds that it cannot, and sentinels choose another one."""
     a, b, c = led(group)
     names = c.command("CONFIG", "GET", "quorum-members")[1].decode()
@@ -194,6 +195,6 @@ def the_group_ends(group):
 CASES = (
     a_wrong_list, one_vote_each, a_sentinel_that_has_lost_the_group, garbage,
     answers_of_whom_nobody_follows, reads_go_on,
-    another_one_is_elected, a_leader_that_is_taken_out,
-    a_follower_that_is_taken_out, the_group_ends,
+    another_one_is_elected, a_primary_that_is_taken_out,
+    a_replica_that_is_taken_out, the_group_ends,
 )  # fmt: skip

@@ -28,7 +28,7 @@ def cut_power(member):
 
 
 def elect_without_loss(*members):
-    """They have just started, and choose a leader by themselves."""
+    """They have just started, and choose a primary by themselves."""
     assert elected(*members).info()["quorum_may_lack_writes"] == "0", "nothing can be missing"
 
 
@@ -72,7 +72,7 @@ def after_a_power_cut(group):
 
 
 def rests(member):
-    """Nothing is written while its leader says nothing but that it lives."""
+    """Nothing is written while its primary says nothing but that it lives."""
     token = os.path.join(member.dir, "kvstash.token")
     before = os.stat(token).st_mtime_ns
     time.sleep(1.5)
@@ -80,7 +80,7 @@ def rests(member):
 
 
 def has_noted_its_end(member, token):
-    """Its kvstash.token says how far its log reaches with this leader's data. One that has just
+    """Its kvstash.token says how far its log reaches with this primary's data. One that has just
     begun to lead or to follow writes that a moment later, and clients do not wait for it."""
     with open(os.path.join(member.dir, "kvstash.token"), encoding="ascii") as f:
         text = f.read()
@@ -89,29 +89,29 @@ def has_noted_its_end(member, token):
 
 def with_each_write_on_the_disk(group):
     """appendfsync always: a power cut takes nothing, and nobody is waited for. Each of the three is
-    away once, so also the one that led, or the only follower that has the last writes."""
+    away once, so also the one that led, or the only replica that has the last writes."""
     a, b, c = led(group)
     told = int(a.command("GET", "n") or 0)
     assert a.command("SET", "k", 1) == "OK"
     harness.wait_for("an idle follower", lambda: rests(b))
     for away in a, b, c:
-        leader = next(m for m in group if leads(m))
-        late = next(m for m in group if m is not leader)
-        token = leader.info()["quorum_token"]
+        primary = next(m for m in group if leads(m))
+        late = next(m for m in group if m is not primary)
+        token = primary.info()["quorum_token"]
         for m in group:
             harness.wait_for("the end of its log", lambda m=m, t=token: has_noted_its_end(m, t))
         for _ in range(10):
             told += 1
-            assert leader.command("INCR", "n") == told
+            assert primary.command("INCR", "n") == told
         late.freeze(signal.SIGSTOP)
         for _ in range(10):
             told += 1
-            assert leader.command("INCR", "n") == told
+            assert primary.command("INCR", "n") == told
         for m in group:
             cut_power(m)
         first, second = (m for m in group if m is not away)
         for m in first, second:
-            m.start(None if m is leader else leader)
+            m.start(None if m is primary else primary)
         elect_without_loss(first, second)
         lead(first)
         follow(first, second)
@@ -127,24 +127,24 @@ def expired_by(member):
 
 def nobody_waits_for_ever(group):
     """No majority follows it: clients are told so, and who is missing."""
-    leader, *others = led(group)
-    assert leader.command("SET", "k", 1) == "OK"
-    assert leader.command("SET", "brief", 1, "PX", 2000) == "OK"
-    expired = expired_by(leader)
+    primary, *others = led(group)
+    assert primary.command("SET", "k", 1) == "OK"
+    assert primary.command("SET", "brief", 1, "PX", 2000) == "OK"
+    expired = expired_by(primary)
     for m in others:
         m.freeze(signal.SIGSTOP)
-    leader.expect_logged("no majority of the group is connected")
+    primary.expect_logged("no majority of the group is connected")
     for command in ("GET", "k"), ("SET", "k", 2), ("EVAL", "return redis.call('GET', 'k')", 0):
-        with leader.connect() as c:  # it is told, or the connection's time is over
+        with primary.connect() as c:  # it is told, or the connection's time is over
             told = c.command(*command)
             assert told.text.startswith("MASTERDOWN") and str(others[0].port) in told.text, told
-    assert str(others[1].port) in leader.info()["quorum_fault"]
+    assert str(others[1].port) in primary.info()["quorum_fault"]
     time.sleep(2)
-    assert expired_by(leader) == expired, "it deletes what another leader may have again"
+    assert expired_by(primary) == expired, "it deletes what another leader may have again"
     for m in others:
         m.freeze(signal.SIGCONT)
-    harness.wait_for("its clients again", lambda: leader.command("GET", "k") == b"1")
-    harness.wait_for("the end of a key", lambda: expired_by(leader) > expired)
+    harness.wait_for("its clients again", lambda: primary.command("GET", "k") == b"1")
+    harness.wait_for("the end of a key", lambda: expired_by(primary) > expired)
 
 
 def take_password(member, word):
@@ -153,64 +153,64 @@ def take_password(member, word):
 
 
 def with_an_old_password(group):
-    """The others got a new one while the leader was away. They run, so nobody is to start them."""
-    leader, *others = led(group)
+    """The others got a new one while the primary was away. They run, so nobody is to start them."""
+    primary, *others = led(group)
     for m in group:
         take_password(m, "old")
-    leader.kill()
+    primary.kill()
     for m in others:
         take_password(m, "new")
-    leader.start(None, "--requirepass", "old", "--masterauth", "old")
+    primary.start(None, "--requirepass", "old", "--masterauth", "old")
 
     def names_both(text):
         named = text.partition("masterauth here to match ")[2]
         return all(str(m.port) in named for m in others) and "start " not in text
-    harness.wait_for("the reason", lambda: names_both(leader.info()["quorum_fault"]))
-    harness.wait_for("clients are told it", lambda: names_both(leader.command("GET", "k").text))
-    take_password(leader, "new")
-    harness.wait_for("a majority", lambda: leader.info()["quorum_answers"] == "1")
+    harness.wait_for("the reason", lambda: names_both(primary.info()["quorum_fault"]))
+    harness.wait_for("clients are told it", lambda: names_both(primary.command("GET", "k").text))
+    take_password(primary, "new")
+    harness.wait_for("a majority", lambda: primary.info()["quorum_answers"] == "1")
     for m in group:
         take_password(m, "")
 
 
-def followers_find_the_leader(group):
-    """They were restarted, and nobody tells them whom to follow, as when the sentinels' engine
-    has no majority. The leader needs one of them."""
-    leader, *others = led(group)
-    assert leader.command("SET", "k", "before") == "OK"
+def replicas_find_the_primary(group):
+    """They were restarted, and nobody tells them whom to follow, as when the sentinels' etcd
+    cluster has no majority. The primary needs one of them."""
+    primary, *others = led(group)
+    assert primary.command("SET", "k", "before") == "OK"
     for m in others:
         end(m)
     for m in others:
         m.start()
 
-    def led_by(leader):  # the same one, unless their start took long
-        return leads(leader) and all(follows(m, leader) for m in group if m is not leader)
+    def led_by(primary):  # the same one, unless their start took long
+        return leads(primary) and all(follows(m, primary) for m in group if m is not primary)
 
     harness.wait_for("all follow one of them", lambda: any(map(led_by, group)))
-    leader = next(filter(leads, group))
-    wait_for_lease(leader)
-    assert leader.command("GET", "k") == b"before"
+    primary = next(filter(leads, group))
+    wait_for_lease(primary)
+    assert primary.command("GET", "k") == b"before"
 
 
-def the_last_leader_does_not_return(group):
+def the_last_primary_does_not_return(group):
     """CONFIG REWRITE has written its address into the others' files."""
-    leader, *others = led(group)
-    assert leader.command("SET", "k", "before") == "OK"
+    primary, *others = led(group)
+    assert primary.command("SET", "k", "before") == "OK"
     for m in others:
         assert m.command("CONFIG", "REWRITE") == "OK"
-    for m in others + [leader]:
+    for m in others + [primary]:
         end(m)
     for m in others:
         m.start()
         m.write(m.lines)  # for its next start
     elected(*others)
-    leader.start()
+    primary.start()
     assert led(group)[0].command("GET", "k") == b"before"
 
 
 def is_replaced(group):
-    """Its leader dies, and an administrator has another one lead: the third one finds it, and the
-    old leader when it is back."""
+    """Its primary dies, and an administrator has another one lead: the third one finds it, and the
+    old primary when it is back."""
     a, b, c = led(group)
     assert a.command("SET", "k", 1) == "OK"
     a.kill()
@@ -222,7 +222,8 @@ def is_replaced(group):
 
 
 def hands_over(group):
-    """The leader lives, and its configuration names no other one, which it would follow at once."""
+    """The primary lives, and its configuration names no other one, which it would follow at
+    once."""
     led(group)[0].kill()
     next(m for m in group if m.process.poll() is not None).start()
     a, b, c = led(group)
@@ -236,7 +237,7 @@ def only_one_is_told(group):
 
 
 def orders_are_answered(group):
-    """A leader that is to follow another server closes its clients, but not the one that ordered
+    """A primary that is to follow another server closes its clients, but not the one that ordered
     it, also if its workers are late with the answer."""
     for _ in range(12):
         a, b, _ = led(group)
@@ -252,7 +253,7 @@ def orders_are_answered(group):
 
 
 def two_follow_each_other(group):
-    """The leader is told so by mistake. Neither says that it has a leader; the log tells what
+    """The primary is told so by mistake. Neither says that it has a primary; the log tells what
     helps."""
     a, b, c = led(group)
     assert a.command("REPLICAOF", "127.0.0.1", b.port) == "OK"
@@ -264,18 +265,18 @@ def two_follow_each_other(group):
 
 def a_server_without_a_vote(group):
     """It is new, and was told to follow one that follows itself."""
-    leader, follower, _ = led(group)
-    names = leader.command("CONFIG", "GET", "quorum-members")[1].decode()
+    primary, replica, _ = led(group)
+    names = primary.command("CONFIG", "GET", "quorum-members")[1].decode()
     guest = Member("kvstash", "quorum-members " + names)
     try:
-        guest.start(follower)
-        harness.wait_for("it finds the leader", lambda: follows(guest, leader))
+        guest.start(replica)
+        harness.wait_for("it finds the leader", lambda: follows(guest, primary))
     finally:
         guest.end()
 
 
 def a_new_disk_where_all_confirm(_):
-    """The leader dies with its disk, and the next one may answer nobody without it."""
+    """The primary dies with its disk, and the next one may answer nobody without it."""
     group = make_group(3, "write-quorum 3")
     a, b, c = group
     try:
@@ -311,14 +312,14 @@ def a_restored_backup(group):
     for name in "kvstash.token", "kvstash.id":
         os.unlink(os.path.join(b.dir, name))
     start_from_backup(b, others, backup)
-    leader = led((b, *others))[0]
-    harness.wait_for("it serves", lambda: not isinstance(leader.command("DBSIZE"), harness.Error))
-    assert leader.command("GET", "state") == b"good", "what the backup was to replace is back"
+    primary = led((b, *others))[0]
+    harness.wait_for("it serves", lambda: not isinstance(primary.command("DBSIZE"), harness.Error))
+    assert primary.command("GET", "state") == b"good", "what the backup was to replace is back"
 
 
 CASES = (
-    after_an_orderly_end, nobody_waits_for_ever, with_an_old_password, followers_find_the_leader,
-    the_last_leader_does_not_return, only_one_is_told, orders_are_answered,
+    after_an_orderly_end, nobody_waits_for_ever, with_an_old_password, replicas_find_the_primary,
+    the_last_primary_does_not_return, only_one_is_told, orders_are_answered,
     two_follow_each_other, a_server_without_a_vote,
     a_restored_backup, after_a_power_cut, a_new_disk_where_all_confirm,
 )  # fmt: skip

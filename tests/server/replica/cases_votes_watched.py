@@ -1,5 +1,5 @@
 """cases_votes_watched.py - a kvstash-sentinel watches a group of quorum-members. It finds the
-elected leader, counts who can vote, and tells a server again to lead that was restarted before it
+elected primary, counts who can vote, and tells a server again to lead that was restarted before it
 did. A server that returns at another address counts once."""
 import signal
 
@@ -20,7 +20,7 @@ def allow(sentinel, user, password):
 
 
 def finds_and_counts(sentinel, group):
-    """Its file names a follower; another one of the three hangs."""
+    """Its file names a replica; another one of the three hangs."""
     a, b, c = group
     redis = Member("redis-server")
     try:
@@ -42,7 +42,7 @@ def finds_and_counts(sentinel, group):
 
 
 def is_told_again(sentinel, group):
-    """It follows the dead leader when it comes back, and nobody else would ever lead."""
+    """It follows the dead primary when it comes back, and nobody else would ever lead."""
     a, b, c = group
     a.kill()
     harness.wait_for("b is chosen", lambda: "+failover-state-wait-promotion" in sentinel.log())
@@ -55,23 +55,23 @@ def is_told_again(sentinel, group):
 
 
 def returns_elsewhere(sentinel, group):
-    """The last leader; the other two are told its new address."""
+    """The last primary; the other two are told its new address."""
     moved, *others = group
-    leader = next(m for m in others if leads(m))
+    primary = next(m for m in others if leads(m))
     moved.move()
     vote(group)
     for m in others:
         assert m.command("CONFIG", "SET", *m.lines[-1].split(" ", 1)) == "OK"
-    moved.start(leader)
-    follow(leader, moved)
+    moved.start(primary)
+    follow(primary, moved)
     harness.wait_for("another one could lead", lambda: str(
         sentinel.command("SENTINEL", "CKQUORUM", NAME)).startswith("OK"))
 
 
 def passes_over_a_wrong_login(sentinel, group):
-    """Such a server would not get its own vote. It is told before the leader fails."""
-    leader = next(m for m in group if leads(m))
-    wrong, other = (m for m in group if m is not leader)
+    """Such a server would not get its own vote. It is told before the primary fails."""
+    primary = next(m for m in group if leads(m))
+    wrong, other = (m for m in group if m is not primary)
     login = "masteruser", "nobody", "masterauth", "old", "replica-priority", 1
     assert wrong.command("CONFIG", "SET", *login) == "OK"
     assert "masterauth" in wrong.info()["quorum_fault"]
@@ -79,7 +79,7 @@ def passes_over_a_wrong_login(sentinel, group):
     sentinel.fail_over()
     assert leads(other)
     login = "masteruser", "", "masterauth", "", "replica-priority", 100
-    # the order to follow the new leader may come now, and has it close its clients
+    # the order to follow the new primary may come now, and has it close its clients
     harness.wait_for("it takes the login", lambda: is_told(wrong, "CONFIG", "SET", *login))
     harness.wait_for("its fault is over", lambda: facts_of(wrong).get("quorum_fault") == "")
     harness.wait_for("the failover's end", lambda: "failover-state" not in sentinel.master())
@@ -90,14 +90,14 @@ def passes_over_a_wrong_login(sentinel, group):
 
 def counts_whom_it_forgot(sentinel, group):
     """Also without the right to ask who votes."""
-    leader = next(m for m in group if leads(m))
-    away = next(m for m in group if m is not leader)
+    primary = next(m for m in group if leads(m))
+    away = next(m for m in group if m is not primary)
     away.kill()
-    harness.wait_for("it is gone", lambda: leader.info()["connected_slaves"] == "1")
+    harness.wait_for("it is gone", lambda: primary.info()["connected_slaves"] == "1")
     allow(sentinel, "narrow", "word")
     assert sentinel.command("SENTINEL", "RESET", NAME) == 1
     harness.wait_for("nobody could lead", lambda: says(sentinel, "start the other servers"))
-    away.start(leader)
+    away.start(primary)
     harness.wait_for("another one could lead", lambda: sentinel.can_change(1))
 
 

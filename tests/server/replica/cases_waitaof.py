@@ -1,4 +1,4 @@
-"""cases_waitaof.py - WAITAOF: whose disks have what a client has written; a follower tells it with
+"""cases_waitaof.py - WAITAOF: whose disks have what a client has written; a replica tells it with
 FACK, redis-server 7.0 does not."""
 import os
 import signal
@@ -45,25 +45,25 @@ def own_disk(server, c):
     assert c.command("WAITAOF", 1, 0, 0) == [1, 0], "as soon as the new file stands"
 
 
-def others_disks(leader, other, c):
-    with harness.Kvstash(*FILE) as follower:
-        replica_pair.follow(follower, leader)
-        replica_pair.follow(other, leader)
+def others_disks(primary, other, c):
+    with harness.Kvstash(*FILE) as replica:
+        replica_pair.follow(replica, primary)
+        replica_pair.follow(other, primary)
         assert c.command("INCR", "n") and c.command("WAITAOF", 1, 1, 0) == [1, 1]
         assert c.command("WAITAOF", 0, 2, 300)[1] == 1, "the other has no file"
-        freeze(follower, signal.SIGSTOP)
+        freeze(replica, signal.SIGSTOP)
         c.command("INCR", "n")
         assert c.command("WAITAOF", 0, 1, 300)[1] == 0
         c.send("WAITAOF", 0, 1, 0)
-        freeze(follower, signal.SIGCONT)
+        freeze(replica, signal.SIGCONT)
         assert c.read()[1] == 1
-        assert follower.command("WAITAOF", 0, 0, 0).text.startswith(
+        assert replica.command("WAITAOF", 0, 0, 0).text.startswith(
             "ERR WAITAOF cannot be used with replica instances."
         )
-        follower.kill_everything()
-        os.unlink(follower.region)  # as after a power cut: only files are left
-        follower.start()
-        assert follower.command("GET", "n") == leader.command("GET", "n")
+        replica.kill_everything()
+        os.unlink(replica.region)  # as after a power cut: only files are left
+        replica.start()
+        assert replica.command("GET", "n") == primary.command("GET", "n")
 
 
 def whose_disks_have_it(s):

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""quick_replica.py - leaders and followers, and what their clients see of that: two servers of
+"""quick_replica.py - primaries and replicas, and what their clients see of that: two servers of
 kv-stash and three redis-servers follow each other in turns.
 
     quick_replica.py [CASE ...]    only the cases or modules of these names

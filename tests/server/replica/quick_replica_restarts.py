@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""quick_replica_restarts.py - leader and follower start again, after an end and after kill -9 of
+"""quick_replica_restarts.py - primary and replica start again, after an end and after kill -9 of
 everything: what the region kept is not copied again, and each has the role that it had."""
 import os
 import pathlib
@@ -51,21 +51,21 @@ def restart(server, kills):
     server.start()
 
 
-def restarts(leader, follower):
+def restarts(primary, replica):
     for kills in (False, True):
-        for server in (follower, leader):
-            with pair.Load(leader, rest_s=REST_S):
+        for server in (replica, primary):
+            with pair.Load(primary, rest_s=REST_S):
                 restart(server, kills)
-            pair.wait_for_all(follower, leader)
-            pair.same_data(leader, follower)
-            assert follower.command("SET", "a", "b").text.startswith("READONLY")
-            assert follower.info("replication")["master_port"] == str(leader.port)
+            pair.wait_for_all(replica, primary)
+            pair.same_data(primary, replica)
+            assert replica.command("SET", "a", "b").text.startswith("READONLY")
+            assert replica.info("replication")["master_port"] == str(primary.port)
             assert (
-                follower.command("CONFIG", "GET", "replicaof")[1]
+                replica.command("CONFIG", "GET", "replicaof")[1]
                 .decode()
-                .endswith(" %d" % leader.port)
+                .endswith(" %d" % primary.port)
             )
-            said = "full sync" if server is leader else "is starting a full sync"
+            said = "full sync" if server is primary else "is starting a full sync"
             assert said not in server.read_log()[server.begun:], "a full copy after %s" % (
                 "kill -9" if kills else "an end"
             )
@@ -73,74 +73,74 @@ def restarts(leader, follower):
 
 def promotion_lasts():
     """The configuration says whom to follow; since then the server has been promoted."""
-    with Kept() as leader:
-        with Kept("--replicaof", "127.0.0.1 %d" % leader.port) as follower:
-            pair.wait_for_all(follower, leader)
-            follower.command("REPLICAOF", "NO", "ONE")
-            assert follower.command("SET", "a", "told") == "OK"
-            restart(follower, True)
-            assert follower.command("GET", "a") == b"told"
-            assert follower.command("SET", "a", "b") == "OK"
+    with Kept() as primary:
+        with Kept("--replicaof", "127.0.0.1 %d" % primary.port) as replica:
+            pair.wait_for_all(replica, primary)
+            replica.command("REPLICAOF", "NO", "ONE")
+            assert replica.command("SET", "a", "told") == "OK"
+            restart(replica, True)
+            assert replica.command("GET", "a") == b"told"
+            assert replica.command("SET", "a", "b") == "OK"
 
 
 def nothing_to_pass_on():
-    """A leader that starts as a follower passes its data on only once they are its leader's, also
+    """A primary that starts as a replica passes its data on only once they are its primary's, also
     at the stream's first byte."""
-    with Again() as leader, Kept() as middle, harness.Kvstash() as last:
-        pair.follow(middle, leader)
+    with Again() as primary, Kept() as middle, harness.Kvstash() as last:
+        pair.follow(middle, primary)
         middle.command("REPLICAOF", "NO", "ONE")
         assert middle.command("SET", "own", "data") == "OK"
-        leader.end(False)
+        primary.end(False)
         middle.end(True)
-        middle.options += ("--replicaof", "127.0.0.1 %d" % leader.fixed)
+        middle.options += ("--replicaof", "127.0.0.1 %d" % primary.fixed)
         middle.start()
         last.command("REPLICAOF", "127.0.0.1", middle.port)
         last.expect_logged("NOMASTERLINK")
         assert last.command("DBSIZE") == 0 and "LOADING" in last.command("GET", "own").text
-        leader.start()
+        primary.start()
         harness.wait_for("the link", lambda: last.info("replication")["master_link_status"] == "up")
         assert last.command("GET", "own") is None
-        pair.wait_for_all(last, leader)
-        pair.same_data(last, leader)
+        pair.wait_for_all(last, primary)
+        pair.same_data(last, primary)
         assert "cannot create the snapshot" not in middle.read_log()
 
 
 def a_restart_is_no_copy():
-    """A follower that has never got its copy has none after a start from its snapshot either."""
-    with Again() as leader:
-        leader.end(False)
-        with Again("--replicaof", "127.0.0.1 %d" % leader.fixed) as follower:
-            assert follower.command("CONFIG", "SET", "replica-read-only", "no") == "OK"
-            assert follower.command("SET", "own", 1) == follower.command("SAVE") == "OK"
-            restart(follower, False)
-            harness.wait_for("its attempt", lambda: follower.info().get("master_link_error"))
-            with follower.connect() as c:
+    """A replica that has never got its copy has none after a start from its snapshot either."""
+    with Again() as primary:
+        primary.end(False)
+        with Again("--replicaof", "127.0.0.1 %d" % primary.fixed) as replica:
+            assert replica.command("CONFIG", "SET", "replica-read-only", "no") == "OK"
+            assert replica.command("SET", "own", 1) == replica.command("SAVE") == "OK"
+            restart(replica, False)
+            harness.wait_for("its attempt", lambda: replica.info().get("master_link_error"))
+            with replica.connect() as c:
                 assert c.command("REPLCONF", "rdb-only", 1) == "OK"
                 assert "NOMASTERLINK" in str(c.command("PSYNC", "?", -1))
-            leader.start()
-            pair.wait_for_all(follower, leader)
+            primary.start()
+            pair.wait_for_all(replica, primary)
 
 
 def older_files_replace_nothing():
-    """The leader stays down, and the middle one returns from a snapshot that lacks a write."""
-    with Again() as leader, Again("--replicaof", "127.0.0.1 %d" % leader.port) as middle:
+    """The primary stays down, and the middle one returns from a snapshot that lacks a write."""
+    with Again() as primary, Again("--replicaof", "127.0.0.1 %d" % primary.port) as middle:
         with harness.Kvstash() as last:
-            pair.wait_for_all(middle, leader)
+            pair.wait_for_all(middle, primary)
             assert last.command("REPLICAOF", "127.0.0.1", middle.port) == "OK"
-            pair.wait_for_all(last, leader)
+            pair.wait_for_all(last, primary)
             assert middle.command("SAVE") == "OK"
             older = pathlib.Path(middle.dir, "dump.rdb").read_bytes()
-            assert leader.command("SET", "k", "newer") == "OK"
-            pair.wait_for_all(last, leader)
-            leader.end(False)
+            assert primary.command("SET", "k", "newer") == "OK"
+            pair.wait_for_all(last, primary)
+            primary.end(False)
             middle.end(False)
             pathlib.Path(middle.dir, "dump.rdb").write_bytes(older)
             middle.start()
             harness.wait_for("its attempt", lambda: "NOMASTERLINK" in last.read_log()
                              or pair.full_copies(middle))
             assert not pair.full_copies(middle) and last.command("GET", "k") == b"newer"
-            leader.start()
-            pair.wait_for_all(last, leader)
+            primary.start()
+            pair.wait_for_all(last, primary)
 
 
 def older_files_replace_nothing_down_a_chain():
@@ -168,20 +168,20 @@ def older_files_replace_nothing_down_a_chain():
 
 
 def from_files(*options):
-    """Neither has a region: a follower asks for the byte behind what its files have, and a leader's
-    followers may go on."""
+    """Neither has a region: a replica asks for the byte behind what its files have, and a primary's
+    replicas may go on."""
     saves = {"saves": True} if not options else {}
-    with Again(*options, **saves) as leader, Again(
-        "--replicaof", "127.0.0.1 %d" % leader.port, *options, **saves
-    ) as follower:
-        pair.wait_for_all(follower, leader)
-        for server in (follower, leader, follower):
-            with pair.Load(leader, rest_s=REST_S):
+    with Again(*options, **saves) as primary, Again(
+        "--replicaof", "127.0.0.1 %d" % primary.port, *options, **saves
+    ) as replica:
+        pair.wait_for_all(replica, primary)
+        for server in (replica, primary, replica):
+            with pair.Load(primary, rest_s=REST_S):
                 time.sleep(0.2)
-            pair.wait_for_all(follower, leader)
+            pair.wait_for_all(replica, primary)
             restart(server, False)
-            pair.wait_for_all(follower, leader)
-            pair.same_data(leader, follower)
+            pair.wait_for_all(replica, primary)
+            pair.same_data(primary, replica)
             if not options:  # a log does not say where the stream goes on
                 assert (
                     "full sync" not in server.read_log()[server.begun:]
@@ -189,10 +189,10 @@ def from_files(*options):
 
 
 def main():
-    with Kept() as leader, Kept() as follower:
-        pair.follow(follower, leader)
-        restarts(leader, follower)
-        follower.command("REPLICAOF", "NO", "ONE")
+    with Kept() as primary, Kept() as replica:
+        pair.follow(replica, primary)
+        restarts(primary, replica)
+        replica.command("REPLICAOF", "NO", "ONE")
     promotion_lasts()
     nothing_to_pass_on()
     a_restart_is_no_copy()

@@ -3,9 +3,9 @@
 redis-server, while clients write: every acknowledged write is there, the data are equal, and
 clients wait only for the last bytes at each switch: some milliseconds where nothing else runs.
 
-    test_migration.py [KEYS [LEADER]]     20000, redis-server
+    test_migration.py [KEYS [PRIMARY]]     20000, redis-server
 
-LEADER is the program of another server that speaks Redis's protocol.
+PRIMARY is the program of another server that speaks Redis's protocol.
 """
 import os
 import sys
@@ -75,9 +75,9 @@ def fill(server, keys):
             )
 
 
-def is_behind(leader, follower, most):
-    """Does the follower lack no more than so many bytes of what the leader has said?"""
-    its, mine = leader.info("replication"), follower.info("replication")
+def is_behind(primary, replica, most):
+    """Does the replica lack no more than so many bytes of what the primary has said?"""
+    its, mine = primary.info("replication"), replica.info("replication")
     return (
         mine["master_link_status"] == "up"
         and int(its["master_repl_offset"]) - int(mine["slave_repl_offset"]) <= most

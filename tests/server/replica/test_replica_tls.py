@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""test_replica_tls.py - followers over TLS: the longer cases of cases_tls.py. quick_replica.py has
+"""test_replica_tls.py - replicas over TLS: the longer cases of cases_tls.py. quick_replica.py has
 the short one.
 
     test_replica_tls.py [CASE ...]    only the cases of these names

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """test_restarts_in_turn.py - what an orchestrator does to a group of quorum-members: it asks
 /ready, adds two members at once, restarts the others in turn, and gives each start the same
-arguments. A leader hands over on SIGTERM. A former leader keeps its data before a full copy, as
+arguments. A primary hands over on SIGTERM. A former primary keeps its data before a full copy, as
 far as its disk has room.
 
     test_restarts_in_turn.py [CASE ...]    only the cases of these names
@@ -119,7 +119,7 @@ def a_list_changes_one_member_at_a_time():
 
 
 def all_members_move():
-    """First from files; then with their regions, so that the leader still believes to lead."""
+    """First from files; then with their regions, so that the primary still believes to lead."""
     with members(3) as group:
         begin(*group)
         assert group[0].command("INCR", "n") == 1
@@ -134,7 +134,7 @@ def all_members_move():
             assert elected(*group).command("GET", "n") == b"1"
 
 
-def a_leader_hands_over():
+def a_primary_hands_over():
     """To a member that may lead, without a sentinel. The third one follows by itself."""
     with members(3) as (a, b, c):
         b.append("replica-priority 0")
@@ -163,8 +163,8 @@ def a_member_lacks_the_backup():
 
 
 def depose(a, b, c):
-    """The leader a ends with a write that only it has, and the others elect one, which is returned.
-    It will start from files, so it has no stream from which to take the commands."""
+    """The primary a ends with a write that only it has, and the others elect one, which is
+    returned. It will start from files, so it has no stream from which to take the commands."""
     begin(a, b, c)
     assert a.command("SET", "all", 1) == "OK"
     with a.connect() as writer:  # within its lease; nobody confirms it
@@ -181,9 +181,9 @@ def depose(a, b, c):
     return elected(b, c)
 
 
-def rejoin(a, leader):
+def rejoin(a, primary):
     a.start()
-    follow(leader, a)
+    follow(primary, a)
     wait_until_ready(a)
     assert a.command("MGET", "all", "own") == [b"1", None]
 
@@ -222,15 +222,15 @@ def fill_up(folder):
     put(folder, "filler", shutil.disk_usage(folder).free - len(OWN) // 2)
 
 
-def a_leader_keeps_what_only_it_had():
+def a_primary_keeps_what_only_it_had():
     """Older files may be last copies too, so they all stay."""
     older = [REPLACED % year for year in (2001, 2002, 2998, 2999)]
     others = ["dump.rdb.kept-20000101-000000", REPLACED % 2000 + ".mine"]
     with members(3) as (a, b, c):
-        leader = depose(a, b, c)
+        primary = depose(a, b, c)
         for name in older + others:
             put(a.dir, name, 1)
-        rejoin(a, leader)
+        rejoin(a, primary)
         (kept,) = set(snapshots(a.dir)) - set(older + others)
         assert snapshots(a.dir) == sorted([kept, *older, *others])
         expect_kept(a, a.dir, kept)
@@ -243,11 +243,11 @@ def older_snapshots_make_room():
         if not disk:
             return
         a.append("dir " + disk)
-        leader = depose(a, b, c)
+        primary = depose(a, b, c)
         for name, size in zip(older, (len(OWN), len(OWN), 1)):
             put(disk, name, size)
         fill_up(disk)
-        rejoin(a, leader)
+        rejoin(a, primary)
         for name in older[2], older[0]:
             a.expect_logged(name + " is deleted: the disk has no room for a newer snapshot")
         left, kept = snapshots(disk)
@@ -260,9 +260,9 @@ def a_full_disk_costs_no_member():
         if not disk:
             return
         a.append("dir " + disk)
-        leader = depose(a, b, c)
+        primary = depose(a, b, c)
         fill_up(disk)
-        rejoin(a, leader)
+        rejoin(a, primary)
         a.expect_logged("the full sync proceeds, and these writes are lost")
         assert not snapshots(disk)
 
@@ -298,9 +298,9 @@ def main():
         three_become_five,
         a_list_changes_one_member_at_a_time,
         all_members_move,
-        a_leader_hands_over,
+        a_primary_hands_over,
         a_member_lacks_the_backup,
-        a_leader_keeps_what_only_it_had,
+        a_primary_keeps_what_only_it_had,
         older_snapshots_make_room,
         a_full_disk_costs_no_member,
         a_backup_counts_once,

@@ -19,7 +19,7 @@ SCRIPT = "redis.call('SET', KEYS[1], 1) for i = 1, 60000000 do end"
 
 
 def is_taken(server, command):
-    """False: the replicator has died before the order came, and its follower is not back yet."""
+    """False: the replicator has died before the order came, and its replica is not back yet."""
     got = server.command(*command)
     assert got == "OK" or "requires connected replicas" in got.text, (command, got)
     return got == "OK"
@@ -40,41 +40,41 @@ def offset(server):
     return server.info("replication")["master_repl_offset"]
 
 
-def exchange(leader, follower, store):
-    leader.command(
+def exchange(primary, replica, store):
+    primary.command(
         "CLIENT", "PAUSE", 600000, "WRITE"
-    )  # no pings either: who has said more than its follower heard needs a copy
-    harness.wait_for("equal offsets", lambda: offset(leader) == offset(follower))
-    died = dies(follower, store, "REPLICAOF", "NO", "ONE")
-    assert follower.command("SET", "led by", follower.name) == "OK"
-    died |= dies(leader, store, "REPLICAOF", "127.0.0.1", follower.port)
-    leader.command("CLIENT", "UNPAUSE")
+    )  # no pings either: who has said more than its replica heard needs a copy
+    harness.wait_for("equal offsets", lambda: offset(primary) == offset(replica))
+    died = dies(replica, store, "REPLICAOF", "NO", "ONE")
+    assert replica.command("SET", "led by", replica.name) == "OK"
+    died |= dies(primary, store, "REPLICAOF", "127.0.0.1", replica.port)
+    primary.command("CLIENT", "UNPAUSE")
     return died
 
 
-def failover(leader, follower, store):
+def failover(primary, replica, store):
     def is_done():
-        now = leader.info("replication")
+        now = primary.info("replication")
         return (
             now.get("master_link_status") == "up" and now["master_failover_state"] == "no-failover"
         )
 
     harness.wait_for(
-        "a follower", lambda: "state=online" in str(leader.info("replication").get("slave0"))
+        "a follower", lambda: "state=online" in str(primary.info("replication").get("slave0"))
     )
-    return dies(leader, store, "FAILOVER", done=is_done)
+    return dies(primary, store, "FAILOVER", done=is_done)
 
 
-def begins(leader, follower, store):
+def begins(primary, replica, store):
     """The worker that is asked for a failover dies: clients write on, here or there."""
 
     def writes():
-        return "OK" in (leader.command("SET", "a", store), follower.command("SET", "a", store))
+        return "OK" in (primary.command("SET", "a", store), replica.command("SET", "a", store))
 
     harness.wait_for(
-        "a follower", lambda: "state=online" in str(leader.info("replication").get("slave0"))
+        "a follower", lambda: "state=online" in str(primary.info("replication").get("slave0"))
     )
-    with leader.connect() as c:
+    with primary.connect() as c:
         c.command("DEBUG", "CRASH-POINT", store)
         c.send("FAILOVER")
         try:
@@ -85,55 +85,55 @@ def begins(leader, follower, store):
             c.command("DEBUG", "CRASH-POINT", NEVER)
     harness.wait_for("a server that takes writes", writes)
     harness.wait_for(
-        "no failover", lambda: "no-failover" in leader.info("replication")["master_failover_state"]
+        "no failover", lambda: "no-failover" in primary.info("replication")["master_failover_state"]
     )
     return died
 
 
-def at_each_death_of_its_worker(leader, follower):
-    pair.follow(follower, leader)
+def at_each_death_of_its_worker(primary, replica):
+    pair.follow(replica, primary)
     store = 1
-    while begins(leader, follower, store):
-        if leader.info("replication")["role"] == "slave":
-            leader, follower = follower, leader
+    while begins(primary, replica, store):
+        if primary.info("replication")["role"] == "slave":
+            primary, replica = replica, primary
         store += 1
     print("begins: %d deaths" % (store - 1))
     assert store > 2
-    for server in leader, follower:
+    for server in primary, replica:
         server.command("REPLICAOF", "NO", "ONE")
 
 
-def at_each_store(change, leader, follower, last=NEVER):
+def at_each_store(change, primary, replica, last=NEVER):
     """They change places each time."""
     store = int(sys.argv[1]) if len(sys.argv) > 1 else 1
-    pair.follow(follower, leader)
-    copies = pair.full_copies(leader) + pair.full_copies(follower)
-    while store <= last and change(leader, follower, store):
-        leader, follower = follower, leader
-        pair.wait_for_all(follower, leader)
-        assert isinstance(follower.command("SET", "a", 1), harness.Error), "a follower has written"
-        assert pair.full_copies(leader) + pair.full_copies(follower) == copies, (
+    pair.follow(replica, primary)
+    copies = pair.full_copies(primary) + pair.full_copies(replica)
+    while store <= last and change(primary, replica, store):
+        primary, replica = replica, primary
+        pair.wait_for_all(replica, primary)
+        assert isinstance(replica.command("SET", "a", 1), harness.Error), "a follower has written"
+        assert pair.full_copies(primary) + pair.full_copies(replica) == copies, (
             "store %d: a full copy" % store
         )
         store += 1
     print("%s: %d deaths" % (change.__name__, store - 1))
     assert store > 5
-    for server in leader, follower:
+    for server in primary, replica:
         server.command("REPLICAOF", "NO", "ONE")
 
 
-def waits_for_a_script(leader, follower):
+def waits_for_a_script(primary, replica):
     """REPLICAOF waits for a shard when the replicator dies."""
-    script, c = leader.connect_all()
+    script, c = primary.connect_all()
     with script, c:
         script.send("EVAL", SCRIPT, 1, "k")
-        c.send("REPLICAOF", "127.0.0.1", follower.port)
-        harness.wait_for("the role", lambda: "READONLY" in str(leader.command("SET", "other", 1)))
-        os.kill(pair.replicator(leader), signal.SIGKILL)
+        c.send("REPLICAOF", "127.0.0.1", replica.port)
+        harness.wait_for("the role", lambda: "READONLY" in str(primary.command("SET", "other", 1)))
+        os.kill(pair.replicator(primary), signal.SIGKILL)
         script.read()
         assert c.read() == "OK"
-    pair.wait_for_all(leader, follower)
-    leader.command("REPLICAOF", "NO", "ONE")
+    pair.wait_for_all(primary, replica)
+    primary.command("REPLICAOF", "NO", "ONE")
 
 
 def main():

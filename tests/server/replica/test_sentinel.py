@@ -1,10 +1,11 @@
 #!/usr/bin/python3
 """test_sentinel.py - three machines, each with a server, a redis-sentinel, and a client that writes
-and one that reads; another client is on a fourth one. Leaders are cut off, killed, stopped or told
-to hand over, and clients that follow the sentinels go on. Prints for how long they could not write.
+and one that reads; another client is on a fourth one. Primaries are cut off, killed, stopped or
+told to hand over, and clients that follow the sentinels go on. Prints for how long they could not
+write.
 
 With "votes" the servers are ours, and vote who leads (quorum-members): whichever redis-sentinel
-chooses, no acknowledged write may be lost, and no old leader answers. With "mixed" one is a
+chooses, no acknowledged write may be lost, and no old primary answers. With "mixed" one is a
 redis-server, and with "redis" all are, to compare with; then asynchronous replication may lose
 writes. With "own" behind that the sentinels are kvstash-sentinels. Needs root, for network
 namespaces.
@@ -30,27 +31,27 @@ KINDS = {
 APART_S = 2
 
 
-def cut_off(leader, sentinels):
-    others = [s for s in sentinels if s.place is not leader.place]
-    leader.place.pull()
+def cut_off(primary, sentinels):
+    others = [s for s in sentinels if s.place is not primary.place]
+    primary.place.pull()
     try:
-        another_leads(leader, others)
+        another_leads(primary, others)
         time.sleep(APART_S)
     finally:
-        leader.place.plug()
+        primary.place.plug()
 
 
-def killed(leader, sentinels):
-    leader.kill()
-    another_leads(leader, sentinels)
-    leader.start()
+def killed(primary, sentinels):
+    primary.kill()
+    another_leads(primary, sentinels)
+    primary.start()
 
 
-def stopped(leader, sentinels):
+def stopped(primary, sentinels):
     """It leads on, until a sentinel tells it: what it takes meanwhile is lost, as with Redis."""
-    leader.freeze(signal.SIGSTOP)
-    another_leads(leader, sentinels)
-    leader.freeze(signal.SIGCONT)
+    primary.freeze(signal.SIGSTOP)
+    another_leads(primary, sentinels)
+    primary.freeze(signal.SIGCONT)
 
 
 def asked(_, sentinels):
@@ -64,18 +65,18 @@ def another_leads(old, sentinels):
 
 def play(members, sentinels, writers, rounds, votes):
     """Returns how many acknowledged writes are lost."""
-    leader, gone = members[0], 0
+    primary, gone = members[0], 0
     for n in range(rounds):
         how = (cut_off, killed, asked, stopped)[(n + (not votes)) % 4]
         time.sleep(1)
         writers[3].pause = 0
-        how(leader, sentinels)
-        old, leader = leader, settle(members, sentinels, leader)
-        missing = lost(writers, leader)
+        how(primary, sentinels)
+        old, primary = primary, settle(members, sentinels, primary)
+        missing = lost(writers, primary)
         gone += len(missing)
         print(
             "%s %s: %s leads; %d of %d acknowledged writes lost; clients paused %.1f s"
-            % (old.kind, how.__name__.replace("_", " "), leader.kind, len(missing),
+            % (old.kind, how.__name__.replace("_", " "), primary.kind, len(missing),
                sum(len(w.acknowledged) for w in writers), writers[3].pause),
             flush=True,
         )  # fmt: skip

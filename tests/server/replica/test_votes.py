@@ -26,7 +26,7 @@ def without_files():
     group = [Member("kvstash") for _ in range(3)]
     vote(group)
     try:
-        harness.case(cases_votes.first_leader, group)
+        harness.case(cases_votes.first_primary, group)
         harness.run_cases(WITHOUT_FILES, lambda _: group)
     finally:
         for m in group:

@@ -22,12 +22,12 @@ def arm(server, store):
     assert server.command("DEBUG", "CRASH-POINT", store, "REPLICATOR") == "OK"
 
 
-def tell(server, *leader):
-    """A leader that is deposed at this moment closes its clients, also this one."""
+def tell(server, *primary):
+    """A primary that is deposed at this moment closes its clients, also this one."""
 
     def is_told():
         with contextlib.suppress(EOFError, ConnectionError), server.connect() as c:
-            return str(c.command("REPLICAOF", *leader)).startswith("OK")
+            return str(c.command("REPLICAOF", *primary)).startswith("OK")
         return False
 
     harness.wait_for("%d is told whom to follow" % server.port, is_told)
@@ -46,7 +46,7 @@ def leads_in_the_end(target, others, store):
 
 
 def follows_again(target, old, others, store):
-    """It is told to lead, dies, and is told to follow the old leader again."""
+    """It is told to lead, dies, and is told to follow the old primary again."""
     pid = pair.replicator(target)
     arm(target, store)
     with target.connect() as c:

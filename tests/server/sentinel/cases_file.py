@@ -44,7 +44,7 @@ def says(path, *more):
 
 def mistakes(w):
     """Each is told with its line and the remedy."""
-    path = os.path.join(w.leader.dir, "wrong.conf")
+    path = os.path.join(w.primary.dir, "wrong.conf")
     for line, told in WRONG:
         with open(path, "w", encoding="utf-8") as f:
             f.write(GOOD + line.replace("PORT", str(PORT)) + "\n")
@@ -65,7 +65,7 @@ def mistakes(w):
 
 def one_replica_twice(w):
     """A sentinel of 0.4.0 wrote a replica by name and by address when a name server was late."""
-    path = os.path.join(w.leader.dir, "twice.conf")
+    path = os.path.join(w.primary.dir, "twice.conf")
     with open(path, "w", encoding="utf-8") as f:
         f.write(GOOD + "sentinel resolve-hostnames yes\n")
         for host in "127.0.0.1", "localhost", "127.0.0.1":
@@ -97,7 +97,7 @@ def takes_what_it_wrote(w):
 def includes(w):
     """The lines of an included file count, and a mistake in one is told with its name. Once the
     sentinel has written into its own file who leads, that counts."""
-    directory = w.leader.dir
+    directory = w.primary.dir
     path, part = (os.path.join(directory, name) for name in ("main.conf", "part.conf"))
     more = os.path.join(directory, "more-*.conf")
 
@@ -132,12 +132,12 @@ def read(sentinel):
 def changes(w):
     """What clients change is written into the file, and remarks stay. A redis-sentinel starts with
     that file."""
-    own, follower = w.own[0], w.follower
+    own, replica = w.own[0], w.replica
     for change in (
         ("SENTINEL", "SET", NAME, "parallel-syncs", 3, "auth-pass", "two words"),
         ("SENTINEL", "SET", NAME, "rename-command", "CONFIG", "secret"),
         ("SENTINEL", "SET", NAME, "auth-pass", ""),
-        ("SENTINEL", "MONITOR", "other", "127.0.0.1", follower.port, 1),
+        ("SENTINEL", "MONITOR", "other", "127.0.0.1", replica.port, 1),
         ("ACL", "SETUSER", "bob", "on", ">pw", "+ping"),
     ):
         assert own.command(*change) == "OK", change
@@ -145,15 +145,15 @@ def changes(w):
     for line in (
         "# a remark\nsentinel parallel-syncs m 3\n",
         "sentinel rename-command m CONFIG secret\n",
-        "sentinel monitor other 127.0.0.1 %d 1\n" % follower.port,
-        "sentinel known-replica m 127.0.0.1 %d\n" % follower.port,
+        "sentinel monitor other 127.0.0.1 %d 1\n" % replica.port,
+        "sentinel known-replica m 127.0.0.1 %d\n" % replica.port,
         "user bob on #",
     ):
         assert line in text, "%r is not in %s" % (line, text)
     assert "auth-pass" not in text and text.count("sentinel monitor m ") == 1, text
 
     own.kill()
-    stock = Sentinel(w.leader)
+    stock = Sentinel(w.primary)
     try:
         stock.process.terminate()
         stock.process.wait(harness.STOP_S)

@@ -49,7 +49,7 @@ def look_at_file(sentinel):
 def a_dead_group(w):
     """No sentinel knows its own address then."""
     sentinels = w.own
-    for m in w.follower, w.leader:
+    for m in w.replica, w.primary:
         m.kill()
     for s in sentinels:
         harness.wait_for("it is down", lambda s=s: "s_down" in s.master()["flags"])

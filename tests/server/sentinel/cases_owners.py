@@ -14,7 +14,7 @@ def takes_writes(member):
     return False
 
 
-def leader_of(members):
+def primary_of(members):
     found = []  # of one look: a moment later it may be without a lease
     harness.wait_for("one leads", lambda: found.extend(filter(takes_writes, members)) or found)
     return found[0]
@@ -36,8 +36,8 @@ def remove(members, sentinels):
 
 
 def is_given_up(members, sentinels):
-    """SENTINEL MONITOR may name another leader."""
-    old = leader_of(members)
+    """SENTINEL MONITOR may name another primary."""
+    old = primary_of(members)
     new, other = (m for m in members if m is not old)
     remove(members, sentinels)
     assert new.command("REPLICAOF", "NO", "ONE") == "OK"
@@ -46,7 +46,7 @@ def is_given_up(members, sentinels):
         words = "SENTINEL", "MONITOR", NAME, "127.0.0.1", new.port, 2
         assert s.command(*words) == "OK"
     wait_for_managed(members, "1")
-    assert all(s.leader() == new.at for s in sentinels)
+    assert all(s.primary() == new.at for s in sentinels)
     harness.wait_for("a write", lambda: takes_writes(new))
 
 
@@ -65,9 +65,9 @@ def has_new_addresses(members, sentinels):
     for m in members:
         m.move()
         m.start()
-    leader_of(members)
-    leader = settle(members, sentinels)  # the first one may take writes before the others follow
-    harness.wait_for("clients find it", lambda: takes_writes(leader))
+    primary_of(members)
+    primary = settle(members, sentinels)  # the first one may take writes before the others follow
+    harness.wait_for("clients find it", lambda: takes_writes(primary))
 
 
 def lines_of(path):
@@ -76,10 +76,10 @@ def lines_of(path):
 
 
 def goes_back_to_redis(members, sentinels):
-    """They get the files as they were before the group was removed, and change its leader."""
-    monitors = "sentinel monitor %s %s %d " % (NAME, *leader_of(members).at)
+    """They get the files as they were before the group was removed, and change its primary."""
+    monitors = "sentinel monitor %s %s %d " % (NAME, *primary_of(members).at)
     files = []
-    for s in sentinels:  # each writes its file a moment after it names the leader
+    for s in sentinels:  # each writes its file a moment after it names the primary
         harness.wait_for("its file", lambda s=s: monitors in "".join(lines_of(s.file)))
         files.append([line for line in lines_of(s.file) if not line.startswith("engine")])
     remove(members, sentinels)
@@ -92,8 +92,8 @@ def goes_back_to_redis(members, sentinels):
         s.start()
     for s in sentinels:
         harness.wait_for("it knows a replica", s.answers)
-    old = next(m for m in members if m.at == sentinels[0].leader())
+    old = next(m for m in members if m.at == sentinels[0].primary())
     sentinels[0].fail_over()
     harness.wait_for("another leader", lambda: name_another(sentinels, old))
-    leader = settle(members, sentinels, old)
-    harness.wait_for("a write", lambda: takes_writes(leader))
+    primary = settle(members, sentinels, old)
+    harness.wait_for("a write", lambda: takes_writes(primary))

@@ -14,7 +14,7 @@ PING = b"*1\r\n$4\r\nPING\r\n"
 
 
 class Nobody:
-    """A leader that does not run: nothing but clients speaks to the sentinel."""
+    """A primary that does not run: nothing but clients speaks to the sentinel."""
 
     address, port = "127.0.0.1", harness.silent_port()
 
@@ -52,7 +52,7 @@ class Records:
 
 
 def refuses_more_encryption(client, own):
-    """The engine's bytes would be encrypted twice, in one connection."""
+    """The etcd cluster's bytes would be encrypted twice, in one connection."""
     words = "SENTINEL", "RELAY", own, "CLIENT", "a" * 40, "127.0.0.1", "1", "TLS"
     text = "*%d\r\n" % len(words) + "".join("$%d\r\n%s\r\n" % (len(w), w) for w in words)
     client.sock.sendall(client.record(text.encode()))

@@ -1,6 +1,6 @@
 """cases_replies.py - a kvstash-sentinel and a redis-sentinel are asked the same.
 
-Both watch one leader. Replies are the same bytes, or have the same fields where they tell times.
+Both watch one primary. Replies are the same bytes, or have the same fields where they tell times.
 """
 import socket
 
@@ -98,7 +98,7 @@ def ends_whole(w):
 
 
 def same_replies(w):
-    stock = Sentinel(w.leader)
+    stock = Sentinel(w.primary)
     try:
         harness.wait_for("it finds the replica", stock.answers)
         compare(w.own[0], stock)

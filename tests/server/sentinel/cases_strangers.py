@@ -41,7 +41,7 @@ def without_a_password(w):
             assert s.command("SENTINEL", "SET", NAME, name, value) == "OK"
 
     tell("down-after-milliseconds", LONG_MS)  # nobody else is to lead meanwhile
-    with w.leader.connect() as c:
+    with w.primary.connect() as c:
         assert c.command("CONFIG", "SET", "requirepass", "secret", "masterauth", "secret") == "OK"
         c.command("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes")
         c.command("CLIENT", "KILL", "TYPE", "pubsub")
@@ -64,10 +64,10 @@ def users(server):
 def a_stray_server(w):
     """One that leads by itself is brought back, also if the sentinel whose task that is does not
     reach it."""
-    follower = w.follower
+    replica = w.replica
     sentinels = list(w.own)
     for name in ("first", "second"):
-        for m in w.leader, follower:
+        for m in w.primary, replica:
             m.command("ACL", "SETUSER", name, "on", ">secret", "~*", "&*", "+@all")
     sentinels.sort(key=lambda s: s.command("SENTINEL", "MYID"))
     for s, name in zip(sentinels, ("first", "second")):
@@ -79,13 +79,13 @@ def a_stray_server(w):
         lambda: all(s.master()["num-other-sentinels"] == "1" for s in sentinels),
     )
     new = ["first"] * 2 + ["second"] * 2
-    harness.wait_for("they have logged in", lambda: users(follower) == new)
-    follower.command("CONFIG", "SET", "requirepass", "other")
-    ask(follower, "ACL", "DELUSER", "first")
+    harness.wait_for("they have logged in", lambda: users(replica) == new)
+    replica.command("CONFIG", "SET", "requirepass", "other")
+    ask(replica, "ACL", "DELUSER", "first")
     harness.wait_for("the first is shut out", lambda: b"s_down" in flags(sentinels[0]))
 
-    assert ask(follower, "REPLICAOF", "NO", "ONE") == "OK"
-    harness.wait_for("it follows again", lambda: is_linked(follower))
+    assert ask(replica, "REPLICAOF", "NO", "ONE") == "OK"
+    harness.wait_for("it follows again", lambda: is_linked(replica))
     assert b"s_down" in flags(sentinels[0])
 
 
@@ -99,18 +99,18 @@ def a_server_that_never_returns(w):
         assert c.command("SENTINEL", "SET", "lost", "down-after-milliseconds", DOWN_MS) == "OK"
         harness.wait_for("it says so", lambda: "no other server of lost is known" in getattr(
             c.command("SENTINEL", "CKQUORUM", "lost"), "text", ""))
-        names = ["%s:%d" % at for at in (gone, w.leader.at, w.follower.at)]
+        names = ["%s:%d" % at for at in (gone, w.primary.at, w.replica.at)]
         assert c.command("SENTINEL", "GREET", *names) == "OK"
         found = [dict(zip(r[::2], r[1::2])) for r in c.command("SENTINEL", "REPLICAS", "lost")]
-        assert {int(r[b"port"]) for r in found} == {w.leader.port, w.follower.port}, found
+        assert {int(r[b"port"]) for r in found} == {w.primary.port, w.replica.port}, found
         assert c.command("SENTINEL", "REMOVE", "lost") == "OK"
 
 
-def a_follower_of_another_group(w):
+def a_replica_of_another_group(w):
     """Where nobody votes it may follow one to copy its data. CKQUORUM says what to do."""
-    told = "%s:%d is not a primary but a replica of %s:%d" % (*w.follower.at, *w.leader.at)
+    told = "%s:%d is not a primary but a replica of %s:%d" % (*w.replica.at, *w.primary.at)
     with w.own[0].connect() as c:
-        assert c.command("SENTINEL", "MONITOR", "named", *w.follower.at, 1) == "OK"
+        assert c.command("SENTINEL", "MONITOR", "named", *w.replica.at, 1) == "OK"
         assert c.command("SENTINEL", "SET", "named", "down-after-milliseconds", DOWN_MS) == "OK"
         harness.wait_for("it says so", lambda: told in getattr(
             c.command("SENTINEL", "CKQUORUM", "named"), "text", ""))
@@ -118,6 +118,6 @@ def a_follower_of_another_group(w):
 
 
 CASES = (
-    without_a_password, a_server_that_never_returns, a_follower_of_another_group,
+    without_a_password, a_server_that_never_returns, a_replica_of_another_group,
     a_stray_server,  # last: it leaves passwords behind
 )  # fmt: skip

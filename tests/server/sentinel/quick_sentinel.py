@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""quick_sentinel.py - three kvstash-sentinels find each other, and share an engine.
+"""quick_sentinel.py - three kvstash-sentinels find each other, and share an etcd cluster.
 
-Their leader is killed, then another one is told to hand over; clients and files know the new one
+Their primary is killed, then another one is told to hand over; clients and files know the new one
 each time. A client that subscribed hears of it, a script is called, and a sentinel that was killed
 goes on where it was.
 """
@@ -15,7 +15,7 @@ from replica_group import Member  # noqa: E402
 from sentinels import NAME, Sentinel, name_another, settle  # noqa: E402
 
 
-def are_ready(sentinels, engine_members):
+def are_ready(sentinels, etcd_members):
     for s in sentinels:
         try:
             if not s.knows_all() or isinstance(
@@ -25,7 +25,7 @@ def are_ready(sentinels, engine_members):
             urls = s.command("SENTINEL", "ENGINE")[1]
         except (OSError, EOFError, TypeError):
             return False
-        if urls.count(b",") + 1 < engine_members:
+        if urls.count(b",") + 1 < etcd_members:
             return False
     return True
 
@@ -58,7 +58,7 @@ def main():
             m.start(members[0])
         more = ["sentinel client-reconfig-script %s %s" % (NAME, script)]
         sentinels += [Sentinel(members[0], own=True, more=more) for _ in range(3)]
-        # until the engine has grown, it stops whenever one of two members is late
+        # until the etcd cluster has grown, it stops whenever one of two members is late
         harness.wait_for("the engine has three members", lambda: are_ready(sentinels, 3))
 
         listener = sentinels[0].connect()
@@ -85,7 +85,7 @@ def main():
         sentinels[2].kill()
         sentinels[2].start()
         harness.wait_for("it is back", lambda: are_ready(sentinels, 3))
-        assert sentinels[2].leader() == second.at
+        assert sentinels[2].primary() == second.at
     finally:
         for x in sentinels + members:
             x.end()

@@ -23,22 +23,22 @@ MODULES = cases_guards, cases_replies, cases_file, cases_records, cases_stranger
 
 
 class Watched:
-    """leader and follower are redis-servers, own two kvstash-sentinels."""
+    """primary and replica are redis-servers, own two kvstash-sentinels."""
 
     def __init__(self):
-        self.leader, self.follower, self.own = Member("redis-server"), Member("redis-server"), []
+        self.primary, self.replica, self.own = Member("redis-server"), Member("redis-server"), []
 
     def start(self):
-        self.leader.start()
-        self.follower.start(self.leader)
+        self.primary.start()
+        self.replica.start(self.primary)
         soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
         resource.setrlimit(resource.RLIMIT_NOFILE, (FILES, hard))
         try:
             more = ["# a remark", "sentinel parallel-syncs m 2"]
-            self.own.append(Sentinel(self.leader, own=True, more=more))
+            self.own.append(Sentinel(self.primary, own=True, more=more))
         finally:
             resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
-        self.own.append(Sentinel(self.leader, own=True))
+        self.own.append(Sentinel(self.primary, own=True))
         harness.wait_for("they know each other", lambda: all(map(self.knows_other, self.own)))
 
     @staticmethod
@@ -50,7 +50,7 @@ class Watched:
             return False
 
     def end(self):
-        for x in [*self.own, self.leader, self.follower]:
+        for x in [*self.own, self.primary, self.replica]:
             x.end()
 
 

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """quick_sentinel_page.py - the page and the metrics of a kvstash-sentinel.
 
-A group is drawn as it is, before a change of its leader and behind; each change is told with its
+A group is drawn as it is, before a change of its primary and behind; each change is told with its
 reason, also by a sentinel that was started anew. Readers who are slow or may not read get nothing,
 and nobody waits for them. The numbers are those of redis_exporter, where that has them.
 """
@@ -24,10 +24,10 @@ import tls_parts  # noqa: E402
 from replica_group import Member  # noqa: E402
 from sentinels import NAME, OWN, Sentinel  # noqa: E402
 
-DOWN_MS = 3000  # a busy machine is no reason for another leader here
+DOWN_MS = 3000  # a busy machine is no reason for another primary here
 LONG_MS = 60000  # nobody leads for a shorter time, whatever else the machine does
 SLOW_S = 4  # a slow reader is ended after 5
-MUCH = 1000  # bytes: a PING of the leader is always under way
+MUCH = 1000  # bytes: a PING of the primary is always under way
 MARKUP = "<b>orders</b>"
 MANUAL = os.path.join(harness.TOP, "man", "kvstash-sentinel.8")
 
@@ -35,9 +35,9 @@ MANUAL = os.path.join(harness.TOP, "man", "kvstash-sentinel.8")
 class Watching(Sentinel):
     """Alone, so one word for "down" is enough."""
 
-    def __init__(self, leader, *more):
+    def __init__(self, primary, *more):
         self.page = harness.free_port()
-        super().__init__(leader, own=True, more=[
+        super().__init__(primary, own=True, more=[
             "prometheus-listen %d" % self.page, "protected-mode yes",
             "sentinel down-after-milliseconds %s %d" % (NAME, DOWN_MS), *more])
 
@@ -71,17 +71,17 @@ def login(name, password):
         ("%s:%s" % (name, password)).encode()).decode()}
 
 
-def is_drawn(sentinel, leader, follower):
-    """Who leads, and who follows with all that the leader had a moment ago."""
+def is_drawn(sentinel, primary, replica):
+    """Who leads, and who follows with all that the primary had a moment ago."""
     group = sentinel.group()
     drawn = [(f["address"], f["linked"], f.get("behind", MUCH) < MUCH) for f in group["followers"]]
     return (group["leader"]["address"], group["leader"]["up"], group["step"]) == (
-        "127.0.0.1:%d" % leader.port, True, "") and drawn == [
-            ("127.0.0.1:%d" % follower.port, True, True)]
+        "127.0.0.1:%d" % primary.port, True, "") and drawn == [
+            ("127.0.0.1:%d" % replica.port, True, True)]
 
 
-def rests(sentinel, leader, follower):
-    harness.wait_for("the group is drawn", lambda: is_drawn(sentinel, leader, follower))
+def rests(sentinel, primary, replica):
+    harness.wait_for("the group is drawn", lambda: is_drawn(sentinel, primary, replica))
     harness.wait_for("a lease", lambda: sentinel.group()["leader"].get("lease_ms"))
     told = sentinel.status()
     assert told["past"] == [] and [s["own"] for s in told["sentinels"]] == [True], told
@@ -91,7 +91,7 @@ def rests(sentinel, leader, follower):
     harness.wait_for(
         "another one could lead", lambda: sentinel.value("kvstash_sentinel_can_change") == 1)
     assert 0 < sentinel.value("kvstash_sentinel_lease_seconds") <= 0.8 * DOWN_MS / 1000
-    follows = {"follower": "127.0.0.1:%d" % follower.port}
+    follows = {"follower": "127.0.0.1:%d" % replica.port}
     harness.wait_for(
         "its link", lambda: sentinel.value("kvstash_sentinel_follower_up", **follows) == 1)
 
@@ -159,15 +159,15 @@ def fails_over(sentinel, old, new):
     assert pause == change["pause_ms"] / 1000
 
 
-def tells_what_a_server_answers(sentinel, follower):
+def tells_what_a_server_answers(sentinel, replica):
     """It runs, so it is not to be started: it cannot write its snapshot."""
-    name = "127.0.0.1:%d" % follower.port
-    place = os.path.join(follower.dir, "dump.rdb")
+    name = "127.0.0.1:%d" % replica.port
+    place = os.path.join(replica.dir, "dump.rdb")
     with contextlib.suppress(FileNotFoundError):
         os.remove(place)
     os.makedirs(os.path.join(place, "in the way"))
-    follower.command("CONFIG", "SET", "save", "3600 1000000")
-    follower.command("BGSAVE")
+    replica.command("CONFIG", "SET", "save", "3600 1000000")
+    replica.command("BGSAVE")
 
     def is_told():
         told = sentinel.status()
@@ -179,20 +179,20 @@ def tells_what_a_server_answers(sentinel, follower):
         harness.wait_for("its answer", is_told)
     finally:  # else it does not end
         shutil.rmtree(place)
-    follower.command("BGSAVE")
+    replica.command("BGSAVE")
     harness.wait_for("another one could lead", lambda: sentinel.can_change(1))
     harness.wait_for("no alarm", lambda: sentinel.status()["alarms"] == [])
 
 
-def tells_why_nobody_follows(sentinel, leader, follower):
-    """It cannot log in at its leader."""
+def tells_why_nobody_follows(sentinel, primary, replica):
+    """It cannot log in at its primary."""
     login = "CONFIG", "SET", "masteruser"
-    assert follower.command(*login, "nobody", "masterauth", "old") == "OK"
-    leader.command("CLIENT", "KILL", "TYPE", "replica")
+    assert replica.command(*login, "nobody", "masterauth", "old") == "OK"
+    primary.command("CLIENT", "KILL", "TYPE", "replica")
     harness.wait_for("the reason", lambda: any(
         "WRONGPASS" in alarm for alarm in sentinel.status()["alarms"]))
-    assert follower.command(*login, "", "masterauth", "") == "OK"
-    harness.wait_for("it follows", lambda: is_drawn(sentinel, leader, follower))
+    assert replica.command(*login, "", "masterauth", "") == "OK"
+    harness.wait_for("it follows", lambda: is_drawn(sentinel, primary, replica))
 
 
 def hands_over(sentinel, old, new):
@@ -206,7 +206,7 @@ def hands_over(sentinel, old, new):
     assert "reason=order" in told and "reason=silent" in told, told
 
 
-def changes_in_engine(sentinel):
+def changes_in_etcd(sentinel):
     """How many it has. The sentinel tells them before that."""
     everything = {"key": "AA==", "range_end": "AA==", "keys_only": True}
     items = sentinel.ask_etcd("/v3/kv/range", everything).get("kvs", [])
@@ -215,7 +215,7 @@ def changes_in_engine(sentinel):
 
 def remembers(sentinel):
     past = sentinel.status()["past"]
-    harness.wait_for("the engine has them", lambda: changes_in_engine(sentinel) == len(past))
+    harness.wait_for("the engine has them", lambda: changes_in_etcd(sentinel) == len(past))
     sentinel.kill()
     sentinel.start()
     harness.wait_for("it is back", sentinel.is_ready)
@@ -259,14 +259,14 @@ def is_like_redis_exporter(sentinel):
     assert not seen[-1], "redis_exporter's value, ours: %r" % seen[-1]
 
 
-def draws(sentinel, leader, follower):
+def draws(sentinel, primary, replica):
     if not shutil.which("chromium"):
         print("skipped: not drawn: chromium is not installed")
         return
     other = "127.0.0.1", harness.silent_port()
     assert sentinel.command("SENTINEL", "MONITOR", MARKUP, *other, 1) == "OK"
     harness.wait_for("trouble", lambda: sentinel.status()["alarms"])
-    harness.wait_for("the other group", lambda: is_drawn(sentinel, leader, follower))
+    harness.wait_for("the other group", lambda: is_drawn(sentinel, primary, replica))
     page = exporting.browse(sentinel.page, sentinel.dir)
     body = page[page.index("<body"):page.index("<template")]
     assert "&lt;b&gt;orders&lt;/b&gt;" in body and "<b>" not in body, body
@@ -277,7 +277,7 @@ def draws(sentinel, leader, follower):
 
 
 def tells_that_nobody_follows(sentinel):
-    """CKQUORUM says OK for a server that never had a follower, as that of redis-sentinel does."""
+    """CKQUORUM says OK for a server that never had a replica, as that of redis-sentinel does."""
     alone = Member("redis-server")
     try:
         alone.start()

@@ -19,7 +19,7 @@ class Sentinel(harness.Server):
         super().__init__(*["--sentinel"] * (program != sentinels.OWN))
         self.program, self.lines = program, list(lines)
         if program == sentinels.OWN:
-            self.lines.append("engine-port %d" % sentinels.engine_port())
+            self.lines.append("engine-port %d" % sentinels.etcd_port())
 
     def arguments(self):
         with open(self.dir + "/sentinel.conf", "w", encoding="ascii") as f:

@@ -2,7 +2,7 @@
 """quick_sentinel_secure.py - kvstash-sentinels over TLS, with users and passwords.
 
 Sentinels reach servers and each other over TLS, by certificates of one authority. They log in at
-the servers as one user, and at each other as another, who alone may ask for the engine's key.
+the servers as one user, and at each other as another, who alone may ask for the etcd cluster's key.
 """
 import os
 import shutil
@@ -25,7 +25,7 @@ GUARD = (
 
 
 class At:
-    """Where the sentinels are told that the leader is."""
+    """Where the sentinels are told that the primary is."""
 
     def __init__(self, port):
         self.address, self.port = "127.0.0.1", port
@@ -51,7 +51,7 @@ def knows(sentinel, others, port):
     return got == (str(others), "1", str(port), "master")
 
 
-def is_follower(member):
+def is_replica(member):
     """The order that makes it one also has it close its clients."""
     try:
         return member.command("ROLE")[0] == b"slave"
@@ -60,7 +60,7 @@ def is_follower(member):
 
 
 def needs_the_right_to_pause(sentinel, members):
-    """A leader whose writers the sentinel may not stop is not replaced by order: writes could be
+    """A primary whose writers the sentinel may not stop is not replaced by order: writes could be
     lost. The answer names the right."""
     def order():
         return sentinel.command("SENTINEL", "FAILOVER", NAME)
@@ -83,7 +83,7 @@ def says(sentinel, words):
 
 
 def an_old_password_is_told(sentinels, members):
-    """Before the leader fails: the servers let in for ever who is in."""
+    """Before the primary fails: the servers let in for ever who is in."""
     for m in members:
         assert m.command("ACL", "SETUSER", "watcher", "resetpass", ">newer") == "OK"
         m.command("CLIENT", "KILL", "TYPE", "pubsub")  # the other connections go on
@@ -94,9 +94,9 @@ def an_old_password_is_told(sentinels, members):
         harness.wait_for("another one could lead", lambda s=s: s.can_change(2))
 
 
-def a_group_without_its_password_is_told(sentinel, leader, port):
+def a_group_without_its_password_is_told(sentinel, primary, port):
     """SENTINEL MONITOR has none, and does not know who follows."""
-    with leader.connect() as c:
+    with primary.connect() as c:
         assert c.command("CONFIG", "SET", "requirepass", "word") == "OK"
         assert sentinel.command("SENTINEL", "REMOVE", NAME) == "OK"
         assert sentinel.command("SENTINEL", "MONITOR", NAME, "127.0.0.1", port, 2) == "OK"
@@ -108,7 +108,7 @@ def a_group_without_its_password_is_told(sentinel, leader, port):
 
 
 def a_relay_ends_with_its_right(sentinel):
-    """Who has asked for the engine is listed, and loses it as any client its connection."""
+    """Who has asked for the etcd cluster is listed, and loses it as any client its connection."""
     own = sentinel.command("SENTINEL", "MYID")
     relay = "SENTINEL", "RELAY", own, "CLIENT", "a" * 40, "127.0.0.1", 1, "PLAIN"
     for order in (
@@ -147,7 +147,7 @@ def take_another_password(sentinels):
 
 def take_other_certificates(ca, sentinels, members):
     """Of another authority, while they run. Then one of them begins anew, and servers and sentinels
-    prove to it who they are now, also to its engine."""
+    prove to it who they are now, also to its etcd cluster."""
     ca.renew()
     ca.issue("server")
     for m in members:
@@ -201,7 +201,7 @@ def main():
         harness.wait_for(
             "the other one leads", lambda: all(knows(s, 1, ports[1]) for s in sentinels))
         assert members[1].command("ROLE")[0] == b"master"
-        harness.wait_for("the first one follows", lambda: is_follower(members[0]))
+        harness.wait_for("the first one follows", lambda: is_replica(members[0]))
         needs_the_right_to_pause(sentinels[0], members)
         a_relay_ends_with_its_right(next(s for s in sentinels if "creating an etcd" in s.log()))
         take_another_password(sentinels)

@@ -98,7 +98,7 @@ class Group:
         wait_for("nothing runs on " + name, lambda: not self[name].processes())
         type_all(self.machines, [(name, command) for _, command in start])
 
-    def leader(self):
+    def primary(self):
         """As a client finds it; None: not now."""
         for m in self.machines.values():
             said = m.run(SENTINEL % "get-master-addr-by-name", may_fail=True).split()
@@ -107,9 +107,9 @@ class Group:
         return None
 
     def serves(self):
-        """The leader takes a write, and has all before it."""
-        leader = self.leader()
-        said = leader.run("redis-cli incr writes", may_fail=True) if leader else ""
+        """The primary takes a write, and has all before it."""
+        primary = self.primary()
+        said = primary.run("redis-cli incr writes", may_fail=True) if primary else ""
         if said.isdigit():
             assert int(said) > self.writes, "%s writes of %d are there" % (said, self.writes + 1)
             self.writes = int(said)
@@ -275,7 +275,7 @@ def the_right_data(group):
     group["db1"].write("/tmp/copy", copy)
     group["db1"].run("base64 -d /tmp/copy >/var/backups/kvstash/dump.rdb; rm /tmp/copy")
     for section in "Restore a group", "Start a group from a backup":
-        group.leader().run("redis-cli flushall")
+        group.primary().run("redis-cli flushall")
         group.type("backups.md", section)
         group.writes = saved
         wait_for("db2 has the backup", has_all)
@@ -301,7 +301,7 @@ def a_new_version(group):
     """The group runs earlier programs. Clients write to the primary, and to each leader-port."""
     old, new = version_of(group.programs), version_of(administrator.PROGRAMS)
     print("from %s to %s" % (old, new), flush=True)
-    primary = group.leader()
+    primary = group.primary()
     clients = [Client(primary, 6379)]
     if not group.separate:
         clients += [Client(m, 6400) for m in group.machines.values()]
@@ -314,13 +314,13 @@ def a_new_version(group):
     for c in clients:
         c.wait_for_a_write()
         c.end()
-    assert group.leader() is primary, "another server leads"
+    assert group.primary() is primary, "another server leads"
     group.wait()
     for m in group.machines.values():
         wait_for("every write", lambda m=m: all(c.has_all_on(m) for c in clients))
 
 
-def another_leader(group):
+def another_primary(group):
     group.restart("db1")
     group.wait()
 
@@ -379,7 +379,7 @@ def tls_for_a_running_group(group):
         m.run("chmod +x /usr/local/bin/redis-cli")
     type_all(group.machines, [start])
     group.wait()
-    another_leader(group)
+    another_primary(group)
 
 
 def a_new_address(group):
@@ -396,11 +396,11 @@ def a_new_address(group):
     group.start_sentinels("db3")
     type_all(group.machines, said[6:])
     group.wait()
-    leader = group.leader()
-    leader.lose_power()
-    wait_for("another one leads", lambda: group.leader() is not leader and group.serves())
-    leader.run("kvstash /etc/kvstash/kvstash.conf")
-    group.start_sentinels(*(name for name, m in group.machines.items() if m is leader))
+    primary = group.primary()
+    primary.lose_power()
+    wait_for("another one leads", lambda: group.primary() is not primary and group.serves())
+    primary.run("kvstash /etc/kvstash/kvstash.conf")
+    group.start_sentinels(*(name for name, m in group.machines.items() if m is primary))
     group.wait()  # its files have the new address
 
 
@@ -409,7 +409,7 @@ SECTIONS = (
     one_member_stays_away, the_right_data, a_new_password, new_certificates, a_new_address,
     tls_for_a_running_group,
 )  # fmt: skip
-FROM_A_RELEASE = a_new_version, another_leader
+FROM_A_RELEASE = a_new_version, another_primary
 
 
 def chosen(sections):

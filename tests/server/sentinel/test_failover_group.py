@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""test_failover_group.py - scripts/group starts a whole group, which outlives its leader. Ctrl-C
+"""test_failover_group.py - scripts/group starts a whole group, which outlives its primary. Ctrl-C
 ends all of it, and leaves nothing."""
 import contextlib
 import os
@@ -15,7 +15,8 @@ import harness  # noqa: E402
 
 GROUP = os.path.join(harness.TOP, "scripts", "group")
 SERVERS = 0, 1, 2
-SENTINELS = 20000, 20001, 20002, 20003, 20100, 20101, 20102, 21100, 21101, 21102  # and their engine
+# and their etcd cluster
+SENTINELS = 20000, 20001, 20002, 20003, 20100, 20101, 20102, 21100, 21101, 21102
 
 
 def free_ports():
@@ -34,7 +35,7 @@ def free_ports():
 FIRST = free_ports()
 
 
-def leader(port):
+def primary(port):
     """None: there is no answer yet."""
     with contextlib.suppress(OSError, EOFError), harness.Connection(port) as c:
         return int(c.command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")[1])
@@ -65,11 +66,11 @@ def main():
             said += line
         folder = re.search(r"Logs are in (\S+)\.\n", said)[1]
         harness.wait_for("the first write", lambda: write(FIRST, "before"))
-        harness.wait_for("the sentinels", lambda: leader(FIRST + 20000) == FIRST)
+        harness.wait_for("the sentinels", lambda: primary(FIRST + 20000) == FIRST)
         os.kill(int(re.search(r"kill -9 (\d+)", said)[1]), signal.SIGKILL)
-        harness.wait_for("another leader", lambda: leader(FIRST + 20001) not in (None, FIRST))
-        harness.wait_for("it to take writes", lambda: write(leader(FIRST + 20001), "behind"))
-        with harness.Connection(leader(FIRST + 20001)) as c:
+        harness.wait_for("another leader", lambda: primary(FIRST + 20001) not in (None, FIRST))
+        harness.wait_for("it to take writes", lambda: write(primary(FIRST + 20001), "behind"))
+        with harness.Connection(primary(FIRST + 20001)) as c:
             assert c.command("EXISTS", "before", "behind") == 2
     finally:
         os.killpg(group.pid, signal.SIGINT)

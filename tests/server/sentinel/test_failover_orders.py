@@ -52,9 +52,9 @@ def refuses_others(a, b):
     assert is_refused("STALE", lease, b, 1), "it follows"
 
 
-def refuses_foreign_followers(leader):
-    """Another group's follower finds it at the old address of its own leader. Whether its token is
-    lower or higher: it keeps its data, and the leader its role."""
+def refuses_foreign_replicas(primary):
+    """Another group's replica finds it at the old address of its own primary. Whether its token is
+    lower or higher: it keeps its data, and the primary its role."""
     stranger = Member("kvstash")
     try:
         stranger.start()
@@ -62,10 +62,10 @@ def refuses_foreign_followers(leader):
         for token in 1, 9:
             before = len(stranger.server.read_log())
             order(stranger, token, "hold", "another")
-            order(stranger, token, "follow", "127.0.0.1", leader.port, "another")
+            order(stranger, token, "follow", "127.0.0.1", primary.port, "another")
             stranger.server.expect_logged("belongs to the group 'm'", before)
             assert b"db0:keys=1," in stranger.command("INFO", "keyspace")
-            assert (state(stranger)["link"], state(leader)["leads"]) == ("down", "1")
+            assert (state(stranger)["link"], state(primary)["leads"]) == ("down", "1")
     finally:
         stranger.end()
 
@@ -84,7 +84,7 @@ def another_leads(old, new, token, ms=LONG_MS):
 
 
 def a_newer_token_is_no_backup():
-    """The follower hears the leader's next token only in the stream, and then connects again."""
+    """The replica hears the primary's next token only in the stream, and then connects again."""
     a, b = Member("kvstash"), Member("kvstash")
     try:
         a.start()
@@ -149,9 +149,9 @@ def outlives_its_processes(a, b):
     b.kill()
     b.start()
     assert b.command("GET", "k") == b"1", "the lease goes on"
-    engine = "http://127.0.0.1:%d" % harness.silent_port()
-    assert ask(b, "ENGINE", "", engine)["engine"] == engine
-    assert is_refused("etcd cluster '%s'" % engine, ask, b, "ENGINE", "", "other")
+    etcd = "http://127.0.0.1:%d" % harness.silent_port()
+    assert ask(b, "ENGINE", "", etcd)["engine"] == etcd
+    assert is_refused("etcd cluster '%s'" % etcd, ask, b, "ENGINE", "", "other")
     b.kill()
     b.forget()
     b.start()
@@ -176,12 +176,12 @@ def is_given_back(a, b):
     assert b.command("SET", "free", 1) == "OK"
 
 
-def another_engine_gets_them(a, b):
+def another_etcd_gets_them(a, b):
     """Theirs is lost for good, and a server with it. A new sentinel changes nothing, but says how
     an administrator gives it the others."""
     names = " ".join("127.0.0.1:%d" % port for port in (a.port, b.port, harness.silent_port()))
     follow(a, b)
-    for m, token in (a, 8), (b, 7):  # as in the midst of a change of leaders
+    for m, token in (a, 8), (b, 7):  # as in the midst of a change of primaries
         order(m, token, "hold", NAME)
         ask(m, "ENGINE", "", "lost")
         ask(m, "GROUP", "lost", names, "", NAME, SHORT_MS, "127.0.0.1:%d" % harness.silent_port())
@@ -257,13 +257,13 @@ def main():
         harness.wait_for("the link", lambda: follows(b, a))
         begins_without_closing_anybody(a, b)
         refuses_others(a, b)
-        refuses_foreign_followers(a)
+        refuses_foreign_replicas(a)
         another_leads(a, b, 2)
         ends_with_its_lease(a, b)
         goes_on_without_sentinels(a, b)
         outlives_its_processes(a, b)
         is_given_back(a, b)
-        another_engine_gets_them(a, b)
+        another_etcd_gets_them(a, b)
         says_that_it_lost_all(b)
     finally:
         for m in (a, b):

@@ -1,12 +1,12 @@
 #!/usr/bin/python3
 """test_failovers.py - three machines, each with a server, a kvstash-sentinel and its etcd, and with
-a clock of its own speed; the fastest is 15 percent ahead. Again and again the leader, or its whole
+a clock of its own speed; the fastest is 15 percent ahead. Again and again the primary, or its whole
 machine, is killed, stopped, cut off, without power, or told to hand over; and at some step of the
 change something happens to another machine, too.
 
-No leader may answer when a later one has. With "votes" replies are held until a majority has what
+No primary may answer when a later one has. With "votes" replies are held until a majority has what
 they tell (quorum-members), and none may be lost, doubled or stale. Without, "leases", at most one
-lease of writes may be lost, and the old leader counts and keeps them. Needs root, for network
+lease of writes may be lost, and the old primary counts and keeps them. Needs root, for network
 namespaces.
 
     test_failovers.py [FAILOVERS [votes|leases [SEED]]]     without arguments one of each kind
@@ -29,14 +29,14 @@ from sentinels import NAME  # noqa: E402
 CLOCKS = (100, 107, 115)
 PORT, SENTINEL_PORT = 6379, 26379
 LEASE_S = DOWN_MS / 1000 * 0.8
-CUT_OFF = 2  # the seed with which the leader is, and takes writes until its lease is over
+CUT_OFF = 2  # the seed with which the primary is, and takes writes until its lease is over
 SLOW_S = 0.5  # what a busy machine may add
 LEADS = re.compile(r"this server is now the primary, with token (\d+)")
 EVENTS = (
     *("+sdown", "+odown", "+try-failover", "+elected-leader", "+selected-slave"),
     *("+failover-state-wait-promotion", "+promoted-slave", "+switch-master"),
 )
-TO_LEADERS = (
+TO_PRIMARIES = (
     *(("server", Host.kill), ("server", Host.kill), ("server", Host.stop)),
     *(("machine", Host.kill), ("machine", Host.stop), ("machine", Host.cut_off)),
     *(("machine", Host.lose_power), ("planned", None), ("planned", None)),
@@ -57,7 +57,7 @@ class Group:
         clocks = rng.sample(CLOCKS, 3)
         lines = ["quorum-members " + names] if votes else []
         self.hosts = [Host(m, c, *lines) for m, c in zip(places, clocks)]
-        self.outside = Client(self.book, self.named_leader, machines[3], 0, 4)
+        self.outside = Client(self.book, self.named_primary, machines[3], 0, 4)
         self.clients = [self.outside] + [
             Client(self.book, lambda h=h: h.member.at, h.place, n, 4)
             for n, h in enumerate(self.hosts, 1)
@@ -75,7 +75,7 @@ class Group:
             c.start()
         harness.wait_for("an answer", lambda: self.book.first)
 
-    def named_leader(self):
+    def named_primary(self):
         """As one of the sentinels tells it."""
         with harness.Connection(SENTINEL_PORT, timeout=0.5, address=self.any_address()) as c:
             found = c.command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", NAME)
@@ -86,21 +86,21 @@ class Group:
     def any_address(self):
         return random.choice(self.hosts).place.address
 
-    def leader(self):
-        at = self.hosts[0].sentinel.leader()
+    def primary(self):
+        at = self.hosts[0].sentinel.primary()
         return next(h for h in self.hosts if h.member.at == at)
 
     def is_settled(self):
-        """The sentinels agree, all etcds vote, and the others follow the leader."""
+        """The sentinels agree, all etcds vote, and the others follow the primary."""
         try:
-            leader = self.leader()
+            primary = self.primary()
             return all(
-                h.sentinel.leader() == leader.member.at
+                h.sentinel.primary() == primary.member.at
                 and h.sentinel.knows_all()
                 and h.sentinel.command("SENTINEL", "ENGINE")[1].count(b",") == 2
                 and h.sentinel.master()["flags"] == "master"
                 and len(h.etcd()) == 1
-                and (h is leader or follows(h.member, leader.member))
+                and (h is primary or follows(h.member, primary.member))
                 for h in self.hosts
             )
         except (OSError, EOFError, TypeError, StopIteration, KeyError, AttributeError):
@@ -113,12 +113,12 @@ def read(path):
 
 
 class Failover:
-    """One change of leaders, with what goes wrong beside it."""
+    """One change of primaries, with what goes wrong beside it."""
 
     def __init__(self, group, number):
-        self.group, self.old = group, group.leader()
+        self.group, self.old = group, group.primary()
         self.others = [h for h in group.hosts if h is not self.old]
-        self.part, self.how = group.rng.choice(TO_LEADERS)
+        self.part, self.how = group.rng.choice(TO_PRIMARIES)
         self.event = group.rng.choice(EVENTS) if group.rng.random() < 0.6 else None
         self.also = group.rng.choice(TO_OTHERS)
         self.rest_s = group.rng.uniform(0.1, 2)
@@ -152,7 +152,7 @@ class Failover:
         return self.group.book.token > self.tokens
 
     def run(self):
-        """Returns after how many seconds another leader has answered."""
+        """Returns after how many seconds another primary has answered."""
         book = self.group.book
         for h in self.group.hosts:
             h.new_events()
@@ -175,7 +175,7 @@ class Failover:
         return min(at for t, at in book.first.items() if t > self.tokens) - self.begun
 
     def promotions(self):
-        """Leaders since it began, also those that have answered no client."""
+        """Primaries since it began, also those that have answered no client."""
         tokens = {t for h in self.group.hosts for t in LEADS.findall(h.member.log())}
         return len([t for t in tokens if int(t) > self.tokens])
 
@@ -184,14 +184,14 @@ class Failover:
         book = self.group.book
         book.begin(self.key + "-behind")
         time.sleep(0.1)
-        lost = book.look_at(lambda: self.group.leader().member, self.key)
+        lost = book.look_at(lambda: self.group.primary().member, self.key)
         if not lost:
             return 0
         lasted = book.lasted(lost)
-        leaders = self.promotions()
-        assert lasted < (LEASE_S + SLOW_S) * leaders, "lost over %.1f s: %s" % (lasted, self.text)
+        primaries = self.promotions()
+        assert lasted < (LEASE_S + SLOW_S) * primaries, "lost over %.1f s: %s" % (lasted, self.text)
         counted = int(self.old.member.info()["lost_writes"])
-        if leaders > 1 or self.how == Host.lose_power:
+        if primaries > 1 or self.how == Host.lose_power:
             return len(lost)  # who leads after a second change does not know what the first one had
         assert counted >= len(lost), "%d lost, %d counted: %s" % (len(lost), counted, self.text)
         kept = b"".join(map(read, glob.glob(self.old.member.dir + "/lost-*.aof")))

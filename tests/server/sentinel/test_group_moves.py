@@ -42,7 +42,7 @@ def the_server_with_the_keys_starts_late(group):
     assert isinstance(empty[0].sentinel("CKQUORUM", NAME), harness.Error)
     owner.start()
     own_sentinels.wait_until_ready(*group)
-    assert own_sentinels.leader_of(group) is owner
+    assert own_sentinels.primary_of(group) is owner
     assert owner.command("GET", "old") == b"1"
     assert not any("+selected-slave" in p.log() or "may be missing" in p.log() for p in group)
 
@@ -72,7 +72,7 @@ def dissolve(primary, replicas):
 
 
 def the_data_move_to_redis(group, redis):
-    primary = own_sentinels.leader_of(group)
+    primary = own_sentinels.primary_of(group)
     replicas = [p for p in group if p is not primary]
     redis.start(primary)
     harness.wait_for("its copy", lambda: follows(redis, primary))

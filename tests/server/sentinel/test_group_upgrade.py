@@ -14,7 +14,7 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 import released  # noqa: E402
 import successor  # noqa: E402
-from own_sentinels import NAME, leader_of, pods, wait_until_ready  # noqa: E402
+from own_sentinels import NAME, primary_of, pods, wait_until_ready  # noqa: E402
 
 
 def write(group, confirmed, done):
@@ -51,14 +51,14 @@ def expect_writes(group, confirmed):
     wait_until_ready(*group)
     before = set(confirmed)
     harness.wait_for("another write", lambda: len(confirmed) > len(before))
-    assert before <= set(leader_of(group).command("SMEMBERS", "numbers"))
+    assert before <= set(primary_of(group).command("SMEMBERS", "numbers"))
 
 
 def fail_over(group, confirmed):
-    primary = leader_of(group)
-    harness.wait_for("a failover", lambda: leader_of(group) is not primary
+    primary = primary_of(group)
+    harness.wait_for("a failover", lambda: primary_of(group) is not primary
                      or primary.sentinel("FAILOVER", NAME) == "OK")
-    harness.wait_for("another primary", lambda: leader_of(group) is not primary)
+    harness.wait_for("another primary", lambda: primary_of(group) is not primary)
     expect_writes(group, confirmed)
 
 
@@ -80,7 +80,7 @@ def in_place_with_defaults():
 
 
 def restart_in_turn(group, program, volumes, confirmed):
-    primary = leader_of(group)
+    primary = primary_of(group)
     for pod in sorted(group, key=lambda p: p is not primary):  # so both versions elect together
         pod.stop()
         if not volumes:
@@ -104,7 +104,7 @@ def an_older_group_is_refused_and_comes_back_after_a_stop():
             successor.expect_refusal(pod.process, pod.server.read_log)
         expect_writes(group, confirmed)
 
-        primary = leader_of(group)
+        primary = primary_of(group)
         new = next(pod for pod in group if pod is not primary)
         new.stop()
         new.start()

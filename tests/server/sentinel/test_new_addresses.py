@@ -42,16 +42,16 @@ def name_all(places):
 
 
 def remembers_all(sentinel, sentinels):
-    """Its next start knows which sentinels run a member of the engine. It writes a new member into
-    its file some time after that one has got its vote."""
+    """Its next start knows which sentinels run a member of the etcd cluster. It writes a new member
+    into its file some time after that one has got its vote."""
     with open(sentinel.folder() + "engine.json", encoding="utf-8") as f:
         ways = json.load(f)["ways"]
     return all(s.command("SENTINEL", "MYID").decode() in ways for s in sentinels)
 
 
 def begin(places, more, lines):
-    """Three servers and three sentinels, which all run a member of the engine. more(n): lines of
-    the n-th sentinel's file. lines: of each server's."""
+    """Three servers and three sentinels, which all run a member of the etcd cluster. more(n): lines
+    of the n-th sentinel's file. lines: of each server's."""
     members, sentinels = [Member("kvstash", *lines, place=p) for p in places], []
     places[0].take_thread()
     members[0].start()
@@ -92,8 +92,8 @@ def restart_elsewhere(places, members, sentinels):
         x.start()
 
 
-def ask_leader(members, sentinels, *words):
-    """On a busy machine a leader may be without a lease for a while, and refuses clients then."""
+def ask_primary(members, sentinels, *words):
+    """On a busy machine a primary may be without a lease for a while, and refuses clients then."""
     replies = []
 
     def answers():
@@ -109,11 +109,11 @@ def lose_all_addresses(places, more, helps=lambda members, sentinels: None, line
     name_all(places)
     members, sentinels = begin(places, more, lines)
     try:
-        assert ask_leader(members, sentinels, "SET", "k", 1) == "OK"
+        assert ask_primary(members, sentinels, "SET", "k", 1) == "OK"
         restart_elsewhere(places, members, sentinels)
         helps(members, sentinels)
         harness.wait_for("the group is back", lambda: any(takes_writes(m) for m in members))
-        value = ask_leader(members, sentinels, "GET", "k")
+        value = ask_primary(members, sentinels, "GET", "k")
         assert value == b"1", value
     finally:
         for x in sentinels + members:

@@ -9,7 +9,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
-import cluster_engine  # noqa: E402
+import cluster_etcd  # noqa: E402
 import harness  # noqa: E402
 from own_sentinels import Pod, wait_until_ready, write  # noqa: E402
 from replica_group import Member, facts_of, vote  # noqa: E402
@@ -49,7 +49,7 @@ def the_id_is_recorded(server, sentinel):
         time.sleep(POLL_S)
         with contextlib.suppress(OSError, EOFError):
             if b"engine_status:ok" in sentinel.command("INFO", "engine"):
-                record = cluster_engine.read(sentinel.folder(), "", "group/" + NAME)
+                record = cluster_etcd.read(sentinel.folder(), "", "group/" + NAME)
                 on_disk = pathlib.Path(sentinel.folder(), "engine.json").read_text("utf-8")
                 return record and record["group"].startswith(group_id) and group_id in on_disk
         return False

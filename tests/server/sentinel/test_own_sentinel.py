@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """test_own_sentinel.py - with `group` one file makes a member and its sentinel, and leader-port
-leads to the leader before and after it has handed over."""
+leads to the primary before and after it has handed over."""
 import contextlib
 import os
 import random
@@ -13,7 +13,7 @@ import harness  # noqa: E402
 import successor  # noqa: E402
 import tls_parts  # noqa: E402
 from cluster_nodes import process_of  # noqa: E402
-from own_sentinels import NAME, Pod, leader_of, pods, wait_until_ready, write  # noqa: E402
+from own_sentinels import NAME, Pod, primary_of, pods, wait_until_ready, write  # noqa: E402
 from replica_group import elected, facts_of, vote  # noqa: E402
 
 LARGE = random.Random(1).randbytes(3 << 20)  # more than the sockets and the port hold at once
@@ -45,21 +45,21 @@ def bytes_pass_whole(pod):
         assert s.makefile("rb").read().startswith(b"-NOAUTH"), "a half-closed client is answered"
 
 
-def checks_leave_no_connection(pod, leader):
-    """A load balancer connects and closes, often before the sentinel has reached the leader."""
+def checks_leave_no_connection(pod, primary):
+    """A load balancer connects and closes, often before the sentinel has reached the primary."""
     for _ in range(CHECKS):
         socket.create_connection(("127.0.0.1", pod.leader_port), harness.WAIT_S).close()
     write(pod, "k", "after the checks")  # so the sentinel has accepted them all
-    harness.wait_for("all are closed", lambda: b"cmd=NULL" not in leader.command("CLIENT", "LIST"))
+    harness.wait_for("all are closed", lambda: b"cmd=NULL" not in primary.command("CLIENT", "LIST"))
 
 
-def existing_keys_are_indexed(leader, follower):
+def existing_keys_are_indexed(primary, replica):
     books = 3000  # more than FT.CREATE indexes by itself
     fill = "for i = 1, ARGV[1] do redis.call('HSET', 'book:' .. i, 'title', 'hello') end"
-    assert leader.command("EVAL", fill, 0, books) is None
-    assert leader.command(*"FT.CREATE books PREFIX 1 book: SCHEMA title TEXT".split()) == "OK"
+    assert primary.command("EVAL", fill, 0, books) is None
+    assert primary.command(*"FT.CREATE books PREFIX 1 book: SCHEMA title TEXT".split()) == "OK"
     search = "FT.SEARCH books hello LIMIT 0 0".split()
-    for p in (leader, follower):
+    for p in (primary, replica):
         harness.wait_for("the index is built", lambda p=p: p.command(*search) == [books])
 
 
@@ -95,7 +95,7 @@ def upgrades_disconnect_nobody(group):
         successor.wait_for_progress(writers)
         p.upgrade()
         wait_until_ready(p)
-    successor.check(writers, leader_of(group))
+    successor.check(writers, primary_of(group))
 
 
 def new_addresses_disconnect_nobody():
@@ -155,19 +155,19 @@ def a_member_with_an_alias_is_not_removed():
 
 def a_removed_server_leaves_etcd(group):
     wait_until_ready(*group)
-    leader = leader_of(group)
-    stays, removed = (p for p in group if p is not leader)
+    primary = primary_of(group)
+    stays, removed = (p for p in group if p is not primary)
     with stays.log_in(stays.leader_port) as c:
-        for p in leader, stays:
-            members = "127.0.0.1:%d 127.0.0.1:%d" % (leader.port, stays.port)
+        for p in primary, stays:
+            members = "127.0.0.1:%d 127.0.0.1:%d" % (primary.port, stays.port)
             assert p.command("CONFIG", "SET", "quorum-members", members) == "OK"
         removed.expect_logged("stopping this sentinel's etcd member")
         harness.wait_for("etcd has two members", lambda: etcd_members(stays) == 2)
         assert c.command("PING") == "PONG"
 
 
-def the_port_follows_the_leader(group):
-    old = leader_of(group)
+def the_port_follows_the_primary(group):
+    old = primary_of(group)
     others = [p for p in group if p is not old]
     sentinel_id = old.sentinel("MYID")
     with others[0].log_in(others[0].leader_port) as c:
@@ -175,7 +175,7 @@ def the_port_follows_the_leader(group):
         assert c.command("WAIT", 2, 0) == 2, "it hands over only if both have acknowledged"
         old.stop()
         c.read_to_end()
-    new = leader_of(others)
+    new = primary_of(others)
     for p in others:
         write(p, "port", p.port)
         assert new.command("MGET", "k", "port") == [b"before", b"%d" % p.port]
@@ -198,14 +198,14 @@ def main():
             p.expect_logged("etcd")
             with harness.Connection(p.sentinel_port) as c:
                 assert c.command("SENTINEL", "MASTER", NAME).text.startswith("NOAUTH")
-        leader = leader_of(group)
-        follower = next(p for p in group if p is not leader)
-        harness.case(bytes_pass_whole, follower)
-        harness.case(checks_leave_no_connection, follower, leader)
-        harness.case(existing_keys_are_indexed, leader, follower)
-        harness.case(new_settings_disconnect_nobody, follower)
+        primary = primary_of(group)
+        replica = next(p for p in group if p is not primary)
+        harness.case(bytes_pass_whole, replica)
+        harness.case(checks_leave_no_connection, replica, primary)
+        harness.case(existing_keys_are_indexed, primary, replica)
+        harness.case(new_settings_disconnect_nobody, replica)
         harness.case(upgrades_disconnect_nobody, group)
-        harness.case(the_port_follows_the_leader, group)
+        harness.case(the_port_follows_the_primary, group)
         harness.case(a_removed_server_leaves_etcd, group)
         for p in group:
             with open(p.file, encoding="utf-8") as f:

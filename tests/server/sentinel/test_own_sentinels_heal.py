@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """test_own_sentinels_heal.py - a group whose servers start their sentinels loses no write in
-rolling updates, with and without disks, and has a leader again after it has lost its engine.
+rolling updates, with and without disks, and has a primary again after it has lost its etcd cluster.
 Servers of the last release become such a group one after the other.
 A damaged member of the built-in etcd is replaced.
 
@@ -24,7 +24,7 @@ import harness  # noqa: E402
 import tls_parts  # noqa: E402
 from cluster_nodes import process_of  # noqa: E402
 from own_sentinels import (  # noqa: E402
-    NAME, PASSWORD, READY_S, leader_of, pods, wait_until_ready, write,
+    NAME, PASSWORD, READY_S, primary_of, pods, wait_until_ready, write,
 )  # fmt: skip
 
 DOWN_AFTER = "sentinel-down-after-milliseconds 3000"
@@ -58,12 +58,12 @@ class Writer(threading.Thread):
     def check(self):
         self.ends = True
         self.join()
-        kept = set(leader_of(self.group).command("SMEMBERS", "written"))
+        kept = set(primary_of(self.group).command("SMEMBERS", "written"))
         assert self.acknowledged and kept >= set(self.acknowledged)
         print("%d writes, longest pause %.2f s" % (len(self.acknowledged), self.longest_s))
 
 
-def wait_for_engine(group):
+def wait_for_etcd(group):
     def is_whole(pod):
         return str(pod.sentinel("CKQUORUM", NAME)).startswith("OK 3")
 
@@ -74,11 +74,11 @@ def wait_for_engine(group):
 def begin(group):
     for p in group:
         p.start()
-    wait_for_engine(group)
+    wait_for_etcd(group)
 
 
 def a_member_that_cannot_join_is_not_ready():
-    """Else the next one would go, and the engine's majority with it."""
+    """Else the next one would go, and the etcd cluster's majority with it."""
     with pods(DOWN_AFTER) as group, tempfile.TemporaryDirectory(prefix="kvstash-test-") as folder:
         begin(group)
         last = group[-1]
@@ -93,7 +93,7 @@ def a_member_that_cannot_join_is_not_ready():
         )
         assert last.ready()[0] == 503
         os.unlink(folder + "/etcd")
-        wait_for_engine(group)
+        wait_for_etcd(group)
 
 
 def a_damaged_member_is_replaced():
@@ -107,7 +107,7 @@ def a_damaged_member_is_replaced():
             f.write(b"\xff" * 600)
         last.start()
         last.expect_logged("replacing this member")
-        wait_for_engine(group)
+        wait_for_etcd(group)
         before = len(last.log())
         first.kill()
         harness.wait_for("etcd reports the loss", lambda: "+sdown sentinel" in last.log()[before:])
@@ -156,7 +156,7 @@ def rolling_updates():
                 p.start()
                 wait_until_ready(p)
             writer.check()
-            wait_for_engine(group)
+            wait_for_etcd(group)
         assert not any("the etcd cluster is lost" in p.log() for p in group)
 
 
@@ -169,33 +169,33 @@ def etcd_outlives_a_hasty_update():
             p.lose_disk()
             p.start()
             time.sleep(4)
-        wait_for_engine(group)
+        wait_for_etcd(group)
         assert not any("the etcd cluster is lost" in p.log() for p in group)
 
 
 def two_disks_are_lost():
-    """With them go two of the engine's three members."""
+    """With them go two of the etcd cluster's three members."""
     with pods(DOWN_AFTER) as group:
         begin(group)
-        leader = leader_of(group)
-        write(leader, "k", 1)
-        others = [p for p in group if p is not leader]
+        primary = primary_of(group)
+        write(primary, "k", 1)
+        others = [p for p in group if p is not primary]
         for p in others:
             p.stop()
             p.lose_disk()
         for p in others:
             p.start()
-        wait_for_engine(group)
-        assert leader_of(group).command("GET", "k") == b"1"
+        wait_for_etcd(group)
+        assert primary_of(group).command("GET", "k") == b"1"
 
 
-def the_leader_dies_without_an_engine():
+def the_primary_dies_without_an_etcd():
     with pods(DOWN_AFTER, "sentinel-engine http://127.0.0.1:%d" % harness.silent_port()) as group:
         for p in group:
             p.start()
-        leader = leader_of(group)
-        write(leader, "k", 1)
-        others = [p for p in group if p is not leader]
+        primary = primary_of(group)
+        write(primary, "k", 1)
+        others = [p for p in group if p is not primary]
         for p in others:
             harness.wait_for("the reason", lambda p=p: "not joined the etcd" in p.ready()[1])
             harness.wait_for(
@@ -204,8 +204,8 @@ def the_leader_dies_without_an_engine():
         alarm = "no failover is possible. Cannot reach"
         # The first server may have logged this alarm while the others were still starting.
         before = [p.log().count(alarm) for p in others]
-        leader.kill()
-        assert leader_of(others).command("GET", "k") == b"1"
+        primary.kill()
+        assert primary_of(others).command("GET", "k") == b"1"
         write(others[0], "k", 2)
         assert [p.log().count(alarm) for p in others] == before
         assert any("electing a new primary themselves" in p.log() for p in others)
@@ -216,7 +216,7 @@ def a_new_password():
     new = "NEW-PASSWORD"
     with pods(DOWN_AFTER) as group:
         begin(group)
-        leader = leader_of(group)
+        primary = primary_of(group)
         programs = [process_of(p, "kvstash-sentinel") for p in group]
         terms = [p.log().count(LEADS) for p in group]
         for _, line in administrator.commands("group.md", "Change the password"):
@@ -226,13 +226,13 @@ def a_new_password():
             if "requirepass" in words:
                 for p in group:
                     p.password = new
-                    assert p.names(leader)
+                    assert p.names(primary)
                     write(p, "k", 1)
             for p in group:
                 port, command = (p.sentinel_port, words[2:]) if "-p" in words else (p.port, words)
                 assert p.ask(port, *command) == "OK", line
             if words[:2] == ["config", "set"]:
-                wait_for_engine(group)
+                wait_for_etcd(group)
         assert [p.log().count(LEADS) for p in group] == terms, "there was a failover"
         for p in group:
             assert "the etcd cluster is lost" not in p.log()
@@ -241,10 +241,10 @@ def a_new_password():
                     harness.wait_for("it is refused", lambda: c.command("AUTH", PASSWORD) != "OK")
                     assert c.command("AUTH", PASSWORD).text.startswith("WRONGPASS")
         assert not any(map(harness.is_gone, programs)), "a sentinel was restarted"
-        leader.kill()
-        assert leader_of([p for p in group if p is not leader]).command("GET", "k") == b"1"
-        leader.start()  # with its rewritten file
-        wait_for_engine(group)
+        primary.kill()
+        assert primary_of([p for p in group if p is not primary]).command("GET", "k") == b"1"
+        primary.start()  # with its rewritten file
+        wait_for_etcd(group)
 
 
 def over_tls():
@@ -294,7 +294,7 @@ def main():
         a_member_with_a_wrong_program_keeps_its_data,
         a_member_whose_program_cannot_run_keeps_its_data,
         two_disks_are_lost,
-        the_leader_dies_without_an_engine,
+        the_primary_dies_without_an_etcd,
         a_new_password,
         over_tls,
     ):

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """test_sentinel_copies.py - three machines are started from one image, on which a sentinel had run:
-all have its ID. Each takes an ID of its own, but for one at most, and they share an engine.
+all have its ID. Each takes an ID of its own, but for one at most, and they share an etcd cluster.
 
-First the image has only the sentinel's file, then also its engine.
+First the image has only the sentinel's file, then also its etcd cluster.
 
     test_sentinel_copies.py [CASE]
 """
@@ -23,9 +23,9 @@ def line_of(place):
     return "sentinel announce-ip " + place.address
 
 
-def begin(leader):
+def begin(primary):
     place = Place()
-    return Sentinel(leader, place=place, own=True, more=[line_of(place), "sentinel myid " + IMAGE])
+    return Sentinel(primary, place=place, own=True, more=[line_of(place), "sentinel myid " + IMAGE])
 
 
 def expect_three(sentinels):
@@ -34,26 +34,26 @@ def expect_three(sentinels):
     assert sum("generating a new ID" in s.log() for s in sentinels) >= 2
 
 
-def the_file_is_copied(leader, sentinels):
-    sentinels += [begin(leader) for _ in range(3)]
+def the_file_is_copied(primary, sentinels):
+    sentinels += [begin(primary) for _ in range(3)]
     expect_three(sentinels)
 
 
-def has_engine(sentinel):
+def has_etcd(sentinel):
     """Which answers."""
     with contextlib.suppress(OSError, EOFError):
         return b"engine_status:ok" in sentinel.command("INFO", "engine")
     return False
 
 
-def the_engine_is_copied(leader, sentinels):
+def the_etcd_is_copied(primary, sentinels):
     """The image's machine runs no more."""
-    image = begin(leader)
-    harness.wait_for("an engine", lambda: has_engine(image))
+    image = begin(primary)
+    harness.wait_for("an engine", lambda: has_etcd(image))
     image.process.terminate()
     image.process.wait(harness.STOP_S)
     for _ in range(3):
-        copy = begin(leader)
+        copy = begin(primary)
         sentinels.append(copy)
         copy.kill()
         shutil.rmtree(copy.folder(), ignore_errors=True)
@@ -71,7 +71,7 @@ def main():
     try:
         members[0].start()
         members[1].start(members[0])
-        for case in the_file_is_copied, the_engine_is_copied:
+        for case in the_file_is_copied, the_etcd_is_copied:
             if sys.argv[1:] in ([], [case.__name__]):
                 sentinels = []
                 try:

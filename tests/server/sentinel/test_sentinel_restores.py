@@ -16,7 +16,7 @@ import tempfile
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
-import cluster_engine  # noqa: E402
+import cluster_etcd  # noqa: E402
 import cluster_nodes  # noqa: E402
 import harness  # noqa: E402
 import managed  # noqa: E402
@@ -149,7 +149,7 @@ def lose_site_and_a_disk(sentinel, *group):
     """Returns the primary and its wiped replica, which are down. The sentinel has restarted."""
 
     def is_recorded():
-        record = cluster_engine.read(*place_of_record(sentinel))
+        record = cluster_etcd.read(*place_of_record(sentinel))
         return record.get("receipts") and record["members"]
 
     harness.wait_for("the receipt and an heir in etcd", is_recorded)
@@ -256,9 +256,9 @@ def a_record_with_garbage_does_not_stop_the_sentinel(folder):
         write_and_stop(a, b)
         place = place_of_record(sentinel)
         for garbage in "\u00e4" * 1000, "a" + "\u00e4" * 1000:
-            record = {**cluster_engine.read(*place), "receipts": garbage, "by": "hand"}
-            cluster_engine.write(*place, record)
-            harness.wait_for("a failover", lambda: cluster_engine.read(*place)["by"] != "hand")
+            record = {**cluster_etcd.read(*place), "receipts": garbage, "by": "hand"}
+            cluster_etcd.write(*place, record)
+            harness.wait_for("a failover", lambda: cluster_etcd.read(*place)["by"] != "hand")
 
 
 def a_new_argument_counts(folder):

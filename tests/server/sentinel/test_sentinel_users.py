@@ -32,7 +32,7 @@ def wait_for(sentinel):
 
 @contextlib.contextmanager
 def running(program, *lines):
-    """It starts no etcd: the engine's address is one at which nobody answers."""
+    """It starts no etcd: the etcd cluster's address is one at which nobody answers."""
     own, sentinels.OWN = sentinels.OWN, program
     sentinel = sentinels.Sentinel(
         NOBODY, own=True, more=["engine http://127.0.0.1:%d" % NOBODY.port, *lines])

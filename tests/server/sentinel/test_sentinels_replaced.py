@@ -106,7 +106,7 @@ def main():
         harness.case(all_are_killed, primary, sentinels)
         primary.kill()
         harness.wait_for("another primary", lambda: name_another(sentinels, primary))
-        (new,) = (m for m in replicas if m.at == sentinels[0].leader())
+        (new,) = (m for m in replicas if m.at == sentinels[0].primary())
         harness.wait_for("it serves", lambda: new.answers() and new.command("GET", "k") == b"1")
     finally:
         for x in sentinels + members:

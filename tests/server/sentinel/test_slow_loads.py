@@ -25,8 +25,8 @@ WAITS = "to load its files"
 NEWEST = "newest"
 
 
-def write_newest(leader, replicas=0):
-    with leader.connect() as c:
+def write_newest(primary, replicas=0):
+    with primary.connect() as c:
         assert c.command("SET", NEWEST, 1) == "OK"
         assert c.command("WAIT", replicas, 0) >= replicas
         assert c.command("WAITAOF", 1, 0, 0)[0] == 1
@@ -156,7 +156,8 @@ def group_with_a_running_replica():
 
 @contextlib.contextmanager
 def shard():
-    """A master with all slots, and its replica. A third node gives the engine its majority."""
+    """A master with all slots, and its replica. A third node gives the etcd cluster its
+    majority."""
     with cluster_nodes.started(3, lambda: Node("--appendonly", "yes")) as nodes:
         _, master, replica = nodes
         slots = "CLUSTER", "ADDSLOTSRANGE", 0, SLOTS - 1
@@ -234,17 +235,17 @@ def voters_without_a_whole_majority():
     """One has missed a write, and the other one that had it has a new disk."""
     group = make_group(3, "appendonly yes")
     try:
-        leader, emptied, stale = led(group)
-        fill(leader)
+        primary, emptied, stale = led(group)
+        fill(primary)
         stop(stale)
-        write_newest(leader)
+        write_newest(primary)
         lose_disk(emptied)
-        stop(leader)
-        with slowly(leader):
+        stop(primary)
+        with slowly(primary):
             stale.start()
             emptied.start()
             expect_no_writes(stale, emptied)
-            stale.expect_logged("wait for 127.0.0.1:%d" % leader.port)
+            stale.expect_logged("wait for 127.0.0.1:%d" % primary.port)
         expect_everywhere(NEWEST, *group)
     finally:
         for m in group:

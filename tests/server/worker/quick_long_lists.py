@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """quick_long_lists.py - commands that read much of a value before they change it answer and
-leave what a model does: in the server, in its log and at a follower. quick_long_reads.py shows
+leave what a model does: in the server, in its log and at a replica. quick_long_reads.py shows
 that others write meanwhile."""
 import os
 import sys
@@ -43,7 +43,7 @@ def expect(c, reply, *request):
     assert got == reply, (request, got[:100], reply[:100])
 
 
-def change_as_the_model(c, follower):
+def change_as_the_model(c, replica):
     for request, reply, left in CHANGES:
         reply, left = encoded(reply), encoded(left)
         for in_multi in False, True:
@@ -56,7 +56,7 @@ def change_as_the_model(c, follower):
             expect(c, left, "LRANGE", "list", 0, -1)
             assert c.command("PEXPIRETIME", "list") == (1 << 50 if left != encoded([]) else -2)
         assert c.command("WAIT", 1, 0) == 1
-        with follower.connect(timeout=120) as there:
+        with replica.connect(timeout=120) as there:
             expect(there, left, "LRANGE", "list", 0, -1)
 
 
@@ -79,17 +79,17 @@ def main():
     options = ("--shards", "1", "--busy-reply-threshold", "0")
     with harness.Kvstash(*options, "--appendonly", "yes", workers=1) as server, \
             harness.Kvstash(*options, "--replicaof", "127.0.0.1 %d" % server.port,
-                            workers=1) as follower, server.connect(timeout=120) as c:
+                            workers=1) as replica, server.connect(timeout=120) as c:
         for begin in range(0, ELEMENTS, 10000):
             c.command("RPUSH", "all", *LIST[begin:begin + 10000])
         harness.wait_for("the follower", lambda: c.command("WAIT", 1, 100) == 1)
         workers.have_offload_worker(server, 1, "LPOS", "all", "none")
         count_options_as_work(c)
-        change_as_the_model(c, follower)
+        change_as_the_model(c, replica)
         deliver_without_acknowledgement(c)
         digest = c.command("DEBUG", "DIGEST")
         assert c.command("WAIT", 1, 0) == 1
-        assert follower.command("DEBUG", "DIGEST") == digest
+        assert replica.command("DEBUG", "DIGEST") == digest
         assert c.command("DEBUG", "LOADAOF") == "OK"
         assert c.command("DEBUG", "DIGEST") == digest
 

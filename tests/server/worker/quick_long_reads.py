@@ -380,8 +380,8 @@ def transactions_are_whole(server):
             assert c.command("DEL", "begun", "ended") == 2
 
 
-def followers_clients_go_on(c, follower):
-    """They read while the follower makes the same large value; in rounds, as in others_write."""
+def replicas_clients_go_on(c, replica):
+    """They read while the replica makes the same large value; in rounds, as in others_write."""
     def round_has_enough():
         reads = 0
         for _ in range(4):
@@ -393,20 +393,20 @@ def followers_clients_go_on(c, follower):
             assert c.read() == 1
         return reads > 100  # if they had to wait, 15
 
-    with follower.connect(timeout=120) as other:
+    with replica.connect(timeout=120) as other:
         harness.wait_for("the follower's clients read beside SUNIONSTORE", round_has_enough)
 
 
-def log_and_follower_have_the_same(server):
+def log_and_replica_have_the_same(server):
     """Both make a stored value anew of the same sources, though these change all the time."""
     def change(c, turn):
         assert c.command("SMOVE", "set", "few", turn) == 1
 
     options = ("--replicaof", "127.0.0.1 %d" % server.port, "--enable-debug-command", "yes",
                "--shards", "1")
-    with harness.Kvstash(*options, workers=1) as follower, server.connect(timeout=120) as c:
+    with harness.Kvstash(*options, workers=1) as replica, server.connect(timeout=120) as c:
         harness.wait_for("the follower", lambda: c.command("WAIT", 1, 100) == 1)
-        followers_clients_go_on(c, follower)
+        replicas_clients_go_on(c, replica)
         assert c.command("CONFIG", "SET", "appendonly", "yes") == "OK"
         harness.wait_for("the log", lambda: server.info("persistence")["kvstash_aof_state"] == "on")
         with harness.Beside(server, change):
@@ -421,7 +421,7 @@ def log_and_follower_have_the_same(server):
         assert c.command("SET", "last", "x") == "OK"  # WAIT is for a client's own writes
         digest = c.command("DEBUG", "DIGEST")
         assert c.command("WAIT", 1, 0) == 1
-        assert follower.command("DEBUG", "DIGEST") == digest
+        assert replica.command("DEBUG", "DIGEST") == digest
         assert c.command("DEBUG", "LOADAOF") == "OK"
         assert c.command("DEBUG", "DIGEST") == digest
         assert c.command("CONFIG", "SET", "appendonly", "no") == "OK"
@@ -550,7 +550,7 @@ def main():
         claim_what_is_pending(server)
         keys_of_one_moment(server)
         transactions_are_whole(server)
-        log_and_follower_have_the_same(server)
+        log_and_replica_have_the_same(server)
         writers_come_first(server)
         stores_beside_scripts(server)
         all_may_change(server)

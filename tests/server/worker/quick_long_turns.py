@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""quick_long_turns.py - long commands take turns: no writer, reader or leader's stream starves, a
+"""quick_long_turns.py - long commands take turns: no writer, reader or primary's stream starves, a
 request that has gone holds up nobody, and a transaction or script has one clock."""
 import contextlib
 import os
@@ -88,10 +88,10 @@ def readers_get_their_turn(server):
             expect_turn(server, begun, requests)
 
 
-def the_stream_comes_first(server, follower):
+def the_stream_comes_first(server, replica):
     """Also with a backlog: it does not wait for a long read at each piece."""
     backlog = [["SADD", "a", "x" * 1000], ["SREM", "a", "x" * 1000]] * 3000
-    with repeating(follower, READS) as begun:
+    with repeating(replica, READS) as begun:
         expect_turn(server, begun, [["SMOVE", "a", "b", 4], ["WAIT", 1, 0]])
         expect_turn(server, begun, [["SUNIONSTORE", "a", "b"], ["WAIT", 1, 0]])
         with server.connect() as c:
@@ -113,7 +113,7 @@ def write_waits(server, writer):
         assert reader.command(*READS[0]) > 0
 
 
-def nobody_waits_for_who_has_gone(server, follower):
+def nobody_waits_for_who_has_gone(server, replica):
     with server.connect() as writer, write_waits(server, writer):
         writer.close()
     with server.connect() as writer:
@@ -124,14 +124,14 @@ def nobody_waits_for_who_has_gone(server, follower):
         worker = server.worker_of(writer)
         with write_waits(server, writer), workers.connect_to(server, 1 - worker) as other:
             workers.end(other, worker)
-    for paused in (server, follower):
+    for paused in (server, replica):
         with server.connect() as writer:
             with write_waits(paused, writer) as c:
                 assert c.command("CLIENT", "PAUSE", 2 * SOON_S * 1000, "WRITE") == "OK"
             assert paused.command("CLIENT", "UNPAUSE") == "OK"
             assert writer.read() in (0, 1)
             writer.command("SREM", "a", "late")
-    with server.connect() as writer, write_waits(follower, writer) as c:
+    with server.connect() as writer, write_waits(replica, writer) as c:
         assert c.command("REPLICAOF", "NO", "ONE") == "OK"
 
 
@@ -163,10 +163,10 @@ def main():
         writers_get_their_turn(server)
         readers_get_their_turn(server)
         blocks_have_one_clock(server)
-        with start("--replicaof", "127.0.0.1 %d" % server.port) as follower:
-            harness.wait_for("the follower", lambda: follower.command("EXISTS", "a", "b") == 2)
-            the_stream_comes_first(server, follower)
-            nobody_waits_for_who_has_gone(server, follower)
+        with start("--replicaof", "127.0.0.1 %d" % server.port) as replica:
+            harness.wait_for("the follower", lambda: replica.command("EXISTS", "a", "b") == 2)
+            the_stream_comes_first(server, replica)
+            nobody_waits_for_who_has_gone(server, replica)
 
 
 harness.run(main)

@@ -274,16 +274,16 @@ def looks_count_once(server):
 
 
 @contextlib.contextmanager
-def leader_of_two():
-    """Of a group that votes: other leaders keep their clients when they begin to follow."""
-    leader, other = members = [replica_group.Member("kvstash") for _ in range(2)]
+def primary_of_two():
+    """Of a group that votes: other primaries keep their clients when they begin to follow."""
+    primary, other = members = [replica_group.Member("kvstash") for _ in range(2)]
     replica_group.vote(members)
     try:
-        leader.start(None, "--workers", "1", "--offload-workers", "1", "--region-size", "512mb")
-        other.start(leader)
-        harness.wait_for("it leads", lambda: replica_group.leads(leader))
-        replica_group.wait_for_lease(leader)
-        yield leader, other.port
+        primary.start(None, "--workers", "1", "--offload-workers", "1", "--region-size", "512mb")
+        other.start(primary)
+        harness.wait_for("it leads", lambda: replica_group.leads(primary))
+        replica_group.wait_for_lease(primary)
+        yield primary, other.port
     finally:
         for member in members:
             member.end()
@@ -300,9 +300,9 @@ def is_closed(c):
 
 
 def closed_on_its_way_by_a_new_role():
-    """A leader that begins to follow closes its clients in the order of their ids, except the one
+    """A primary that begins to follow closes its clients in the order of their ids, except the one
     that has told it to follow."""
-    with leader_of_two() as (server, other_port):
+    with primary_of_two() as (server, other_port):
         assert server.command("RPUSH", "list", *range(ELEMENTS)) == ELEMENTS
         with server.connect() as c, server.connect() as admin:
             number = c.command("CLIENT", "ID")

@@ -195,9 +195,9 @@ def servers_and_a_sentinel(files):
         primary = Member("kvstash", *files.lines(ports[0]), "prometheus-listen %d" % pages[0])
         replica = Member("kvstash", *files.lines(ports[1]))
         at = type("At", (), {"address": "127.0.0.1", "port": ports[0]})
-        for member, leader in (primary, None), (replica, at):
+        for member, source in (primary, None), (replica, at):
             stack.callback(member.end)
-            member.start(leader)
+            member.start(source)
         sentinel = sentinels.Sentinel(at, own=True, more=(
             *files.lines(ports[2]), "prometheus-listen %d" % pages[1],
             "engine http://127.0.0.1:%d" % harness.silent_port()))

@@ -157,16 +157,16 @@ Test(conf, forms_of_text)
         size_t n;
         char *text = text_decode(forms[i].bytes, forms[i].n, &n);
         cr_assert(n == 7 && strcmp(text, forms[0].bytes) == 0, "form %zu: %s", i, text);
-        cr_assert_eq(text_first_wrong(text, n), n);
+        cr_assert_eq(text_first_invalid(text, n), n);
         free(text);
     }
     cr_assert(!text_decode("\xff\xfe" "a\0\x3d\xd8", 6, &(size_t){0}) && errno == EILSEQ); /* half of a pair */
     cr_assert(!text_decode("\xff\xfe" "a\0b", 5, &(size_t){0}) && errno == EILSEQ);
-    cr_assert_eq(text_first_wrong("\xf4\x90\x80\x80", 4), 0); /* beyond Unicode */
-    cr_assert_eq(text_first_wrong("ab\xfc" "c", 4), 2);
-    cr_assert_eq(text_first_wrong("ab\xc3", 3), 2);
-    cr_assert_eq(text_first_wrong("\xed\x9f\xbf\xed\xa0\x80", 6), 3); /* half of a pair */
-    cr_assert_eq(text_first_wrong("\xe0\x80\x80", 3), 0);             /* too long for what it means */
+    cr_assert_eq(text_first_invalid("\xf4\x90\x80\x80", 4), 0); /* beyond Unicode */
+    cr_assert_eq(text_first_invalid("ab\xfc" "c", 4), 2);
+    cr_assert_eq(text_first_invalid("ab\xc3", 3), 2);
+    cr_assert_eq(text_first_invalid("\xed\x9f\xbf\xed\xa0\x80", 6), 3); /* half of a pair */
+    cr_assert_eq(text_first_invalid("\xe0\x80\x80", 3), 0);             /* too long for what it means */
 }
 
 Test(conf, lines_of_redis)

@@ -128,12 +128,12 @@ Test(log, a_quota_counts_what_is_too_much)
         int64_t now = 5000 + 1000 * period;
         for (int i = 0; i < 10; i++)
             cr_assert_eq(log_quota_take(&q, 4, 1000, now + i), i < 4);
-        cr_assert_eq(log_quota_rest(&q, 1000, now + 999), 0, "the period is not over");
-        cr_assert_eq(log_quota_rest(&q, 1000, now + 1000), 6);
-        cr_assert_eq(log_quota_rest(&q, 1000, now + 1000), 0, "told once");
+        cr_assert_eq(log_quota_take_suppressed(&q, 1000, now + 999), 0, "the period is not over");
+        cr_assert_eq(log_quota_take_suppressed(&q, 1000, now + 1000), 6);
+        cr_assert_eq(log_quota_take_suppressed(&q, 1000, now + 1000), 0, "told once");
     }
     cr_assert(log_quota_take(&q, 4, 1000, 9000));
-    cr_assert_eq(log_quota_rest(&q, 1000, 90000), 0);
+    cr_assert_eq(log_quota_take_suppressed(&q, 1000, 90000), 0);
     cr_assert(log_quota_take(&q, 1, 1000, 100), "the clock was set back");
 }
 

@@ -94,7 +94,7 @@ Test(log_format, any_bytes_are_one_valid_line)
             line[n - 1] = '\0';
             cr_assert(strlen(line) == n - 1 && !strchr(line, '\n'), "form %d: %s", form, line);
             if (form != LOG_FORM_TEXT)
-                cr_assert_eq(text_first_wrong(line, n - 1), n - 1, "no UTF-8: %s", line);
+                cr_assert_eq(text_first_invalid(line, n - 1), n - 1, "no UTF-8: %s", line);
         }
         cr_assert(is_object(line), "record %u: %s", i, line);
     }

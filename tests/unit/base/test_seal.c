@@ -47,7 +47,7 @@ Test(seal, refuses_files_programs_and_processes)
     cr_assert_eq(
         mmap(NULL, 4096, PROT_READ | PROT_EXEC, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), MAP_FAILED);
     unsigned told = 0;
-    for (; seal_look(name); told++)
+    for (; seal_next_refused(name); told++)
         cr_assert(name[0]);
     cr_assert_eq(told, 5, "each call once: %u", told);
 }

@@ -40,12 +40,12 @@ Test(slot_set, has_what_two_sets_share)
 {
     struct slot_set s, other;
     cr_assert(slot_set_read(&s, "0 5-9 16383", 11) && slot_set_read(&other, "7-20 16383", 10));
-    cr_assert(slot_set_meets(&s, &other));
-    slot_set_keep(&s, &other);
+    cr_assert(slot_set_overlaps(&s, &other));
+    slot_set_intersect(&s, &other);
     assert_text(&s, "7-9 16383");
     cr_assert(slot_set_next(&s, -1) == 7 && slot_set_next(&s, 9) == 16383);
     cr_assert_eq(slot_set_next(&s, 16383), -1);
-    cr_assert(slot_set_read(&other, "10-16382", 8) && !slot_set_meets(&s, &other));
+    cr_assert(slot_set_read(&other, "10-16382", 8) && !slot_set_overlaps(&s, &other));
 }
 
 Test(slot_set, random_sets_survive_their_text)

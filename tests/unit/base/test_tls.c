@@ -39,14 +39,14 @@ Test(tls, keys_follow_each_other)
     struct tls_vault *v = tls_vault_create();
     struct tls_ticket_key first;
     cr_assert(v && tls_vault_copy(v, &copy) == 0 && copy.tickets == 0);
-    cr_assert(tls_vault_turn_keys(v) && tls_vault_copy(v, &copy) != 0 && copy.tickets == 1);
+    cr_assert(tls_vault_rotate_keys(v) && tls_vault_copy(v, &copy) != 0 && copy.tickets == 1);
     first = copy.ticket[0];
     cr_assert(memcmp(&first, &none, sizeof none) != 0);
-    cr_assert(tls_vault_turn_keys(v) && tls_vault_is_newer(v, 2));
+    cr_assert(tls_vault_rotate_keys(v) && tls_vault_is_newer(v, 2));
     cr_assert(tls_vault_copy(v, &copy) != 0 && copy.tickets == 2);
     cr_assert(memcmp(&copy.ticket[1], &first, sizeof first) == 0);
     cr_assert(memcmp(&copy.ticket[0], &first, sizeof first) != 0);
-    cr_assert(tls_vault_turn_keys(v) && tls_vault_copy(v, &copy) != 0 && copy.tickets == 2);
+    cr_assert(tls_vault_rotate_keys(v) && tls_vault_copy(v, &copy) != 0 && copy.tickets == 2);
     cr_assert(memcmp(&copy.ticket[1], &first, sizeof first) != 0);
     tls_vault_add_key(v, &first);
     cr_assert(tls_vault_copy(v, &copy) != 0 && copy.tickets == 2);

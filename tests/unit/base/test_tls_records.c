@@ -29,7 +29,7 @@ static void
 on_key(const SSL *ssl, const char *line)
 {
     (void)ssl;
-    tls_records_hear(&pair.ours, line);
+    tls_records_note_secret(&pair.ours, line);
 }
 
 static void
@@ -217,7 +217,7 @@ Test(tls_records, says_goodbye)
     succeed(&pair.ours);
     cr_assert(read_ours(&pair.ours, &how) == 0 && how == TLS_OPENED_END, "not said again");
     write_ours(&pair.ours, "last", 4);
-    tls_records_bye(&pair.ours, &b);
+    tls_records_seal_alert(&pair.ours, &b);
     BIO_write(pair.out, buf_head(&b), (int)buf_pending(&b));
     client_expects("last", 4);
     int n = SSL_read(pair.client, got, 1);

@@ -39,11 +39,11 @@ Test(votes, an_answer_is_read_as_it_was_written)
                             .data = 17,
                             .offset = 1ull << 50,
                             .complete = 1,
-                            .led = 16,
+                            .last_primary_token = 16,
                             .lasts_ms = 1250,
                             .alive = 1,
                             .group = UINT64_MAX,
-                            .leads = UINT64_MAX},
+                            .primary_token = UINT64_MAX},
                         b;
     char line[VOTES_ANSWER_MAX];
     memset(a.server, 'f', REPLICA_ID);
@@ -53,10 +53,10 @@ Test(votes, an_answer_is_read_as_it_was_written)
     cr_expect_eq(b.promised, a.promised);
     cr_expect_eq(b.data, a.data);
     cr_expect_eq(b.offset, a.offset);
-    cr_expect_eq(b.led, a.led);
+    cr_expect_eq(b.last_primary_token, a.last_primary_token);
     cr_expect_eq(b.lasts_ms, a.lasts_ms);
     cr_expect_eq(b.group, a.group);
-    cr_expect_eq(b.leads, a.leads);
+    cr_expect_eq(b.primary_token, a.primary_token);
     cr_expect_str_eq(b.server, a.server);
     a.lasts_ms = 1000000;
     votes_write(&a, line);
@@ -104,7 +104,8 @@ Test(votes, answers_are_those_of_0_10_0)
     struct votes_answer a;
     cr_assert(votes_read(answer, &a));
     cr_expect(a.outside && a.keys == 1 && a.origin == 0xabc && a.list.id == 7 && a.ancestry == 5);
-    cr_expect(a.granted && a.promised == 18 && a.data == 17 && a.offset == 4242 && a.led == 16);
+    cr_expect(a.granted && a.promised == 18 && a.data == 17 && a.offset == 4242 &&
+        a.last_primary_token == 16);
     votes_write(&a, line);
     cr_expect_str_eq(line, answer);
     cr_expect_not(votes_read(strstr(answer, "granted="), &a), "an answer of 0.5.0 lacks facts");
@@ -121,7 +122,8 @@ Test(votes, files_of_released_programs_are_read)
     cr_assert(fd >= 0 && write(fd, file, strlen(file)) == (ssize_t)strlen(file));
     close(fd);
     cr_assert(token_file_read(&f, dir));
-    cr_expect(f.promised == 18 && f.managed && f.data == 17 && f.from == 4000 && f.led == 16);
+    cr_expect(f.promised == 18 && f.managed && f.data == 17 && f.from == 4000 &&
+        f.last_primary_token == 16);
     cr_expect_eq(f.end.next, 0, "nobody has said that it is whole");
     f.end = (struct token_end){.next = 7, .offset = 4242, .region = 0x1234};
     f.memory = (struct token_memory){.etcd = "e", .known_as = "mymaster", .leases_ms = 24000};
@@ -166,8 +168,11 @@ Test(votes, a_promise_outlives_its_server)
     cr_expect(token_file_read(&f, dir));
     cr_expect_eq(f.promised, 0, "nothing was promised yet");
     for (int i = 0; i < 3; i++) { /* not managed, by a group without a name, by one with a name */
-        struct token_file said = {
-            .promised = 18, .managed = i > 0, .data = 17, .from = UINT64_MAX, .led = 9 * (i > 1)};
+        struct token_file said = {.promised = 18,
+            .managed = i > 0,
+            .data = 17,
+            .from = UINT64_MAX,
+            .last_primary_token = 9 * (i > 1)};
         if (i == 2)
             memset(said.group, 'g', sizeof said.group - 1);
         cr_assert(token_file_write(&said, dir));
@@ -175,13 +180,14 @@ Test(votes, a_promise_outlives_its_server)
         cr_expect_eq(f.promised, 18);
         cr_expect_eq(f.managed, i > 0);
         cr_expect_str_eq(f.group, said.group);
-        cr_expect(f.data == 17 && f.from == UINT64_MAX && f.led == said.led);
+        cr_expect(f.data == 17 && f.from == UINT64_MAX &&
+            f.last_primary_token == said.last_primary_token);
     }
     struct token_file full = {.promised = UINT64_MAX,
         .managed = true,
         .data = UINT64_MAX,
         .from = UINT64_MAX,
-        .led = UINT64_MAX};
+        .last_primary_token = UINT64_MAX};
     memset(full.group, 'g', sizeof full.group - 1);
     memset(full.memory.etcd, 'e', sizeof full.memory.etcd - 1);
     memset(full.memory.etcd_at, 's', sizeof full.memory.etcd_at - 1);
@@ -195,11 +201,11 @@ Test(votes, a_promise_outlives_its_server)
     cr_assert(token_file_write(&full, dir) && token_file_read(&f, dir));
     cr_expect(token_memory_is_same(&f.memory, &full.memory), "the longest texts are kept whole");
     cr_expect(f.promised == UINT64_MAX && f.data == UINT64_MAX && f.from == UINT64_MAX);
-    cr_expect(f.led == UINT64_MAX && f.managed && f.end.has_db && f.end.db == 65535);
+    cr_expect(f.last_primary_token == UINT64_MAX && f.managed && f.end.has_db && f.end.db == 65535);
     full.promised = 100;
     cr_assert(
         token_file_write(&full, dir) && token_file_restore(dir, 7, 9) && token_file_read(&f, dir));
-    cr_expect(f.restored && f.promised == 100 && f.from == 7 && f.led == 0);
+    cr_expect(f.restored && f.promised == 100 && f.from == 7 && f.last_primary_token == 0);
     cr_expect(f.data > (uint64_t)time(NULL), "others may have taken the time of day as token");
     cr_expect_leq(time(NULL) - (int64_t)(f.data - ELECTION_FORCED_STEP), 60);
     cr_expect_str_eq(f.memory.etcd, full.memory.etcd);

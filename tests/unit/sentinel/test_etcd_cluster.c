@@ -1,6 +1,7 @@
-/* test_etcd_cluster.c - when a sentinel gives its engine up, and what it does with that one's answers.
+/* test_etcd_cluster.c - when a sentinel gives its etcd cluster up, and what it does with that one's
+ * answers.
  *
- * A socket of the test stands for the engine.
+ * A socket of the test stands for the etcd cluster.
  */
 #include <arpa/inet.h>
 #include <criterion/criterion.h>
@@ -17,7 +18,7 @@
 #include "sentinel/etcd/legacy_ports.h"
 #include "sentinel/groups/consensus.h"
 
-#define PORT 26379 /* nobody listens there: it names the engine's folder */
+#define PORT 26379 /* nobody listens there: it names the etcd cluster's folder */
 #define LONG_MS 11000
 
 /* The key /kvstash/engine, with {"members":[{"id":"x","client":"http://127.0.0.1:1"}]}. */
@@ -42,7 +43,7 @@ listen_somewhere(void)
     return ntohs(a.sin_port);
 }
 
-/* The sentinel has used the engine before, and has no member of it. */
+/* The sentinel has used the etcd cluster before, and has no member of it. */
 static void
 begin(void)
 {
@@ -73,7 +74,7 @@ end(void)
     etcd_process_delete_dir(dir);
 }
 
-TestSuite(engine, .init = begin, .fini = end);
+TestSuite(etcd, .init = begin, .fini = end);
 
 static void
 answer(struct ev_loop *loop, ev_io *io, int events)
@@ -88,7 +89,7 @@ answer(struct ev_loop *loop, ev_io *io, int events)
 
 /* Until the sentinel's question has ended. */
 static void
-let_engine_answer(void)
+let_etcd_answer(void)
 {
     ev_io io;
     ev_io_init(&io, answer, listener, EV_READ);
@@ -99,13 +100,13 @@ let_engine_answer(void)
     ev_io_stop(s.loop, &io);
 }
 
-Test(engine, an_answer_of_an_engine_that_was_given_up_does_not_count)
+Test(etcd, an_answer_of_an_etcd_that_was_given_up_does_not_count)
 {
     consensus_turn(&s); /* it asks */
     e->needs_new_id = true;
     consensus_turn(&s);
     cr_assert_null(e->store);
-    let_engine_answer();
+    let_etcd_answer();
     cr_expect_null(e->record);
     cr_expect_not(consensus_is_fresh(&s));
 }
@@ -119,7 +120,7 @@ hear_twin(void)
     s.settings.announce_ip = NULL;
 }
 
-Test(engine, of_two_twins_that_both_stay_the_one_with_the_higher_address_yields)
+Test(etcd, of_two_twins_that_both_stay_the_one_with_the_higher_address_yields)
 {
     hear_twin();
     cr_expect_not(e->needs_new_id);
@@ -129,7 +130,7 @@ Test(engine, of_two_twins_that_both_stay_the_one_with_the_higher_address_yields)
 }
 
 /* The first copy has taken a new ID long ago, and the next one is about to. */
-Test(engine, each_copy_gets_its_time_to_yield)
+Test(etcd, each_copy_gets_its_time_to_yield)
 {
     hear_twin();
     e->duplicate_since_ms -= LONG_MS;
@@ -150,13 +151,13 @@ polls_members(const char *url)
     return s.members != NULL;
 }
 
-Test(engine, members_without_ports_are_not_polled)
+Test(etcd, members_without_ports_are_not_polled)
 {
     cr_expect_not(polls_members("unix://b:1"));
     cr_expect(e->reaches, "a member may not have saved yet that it has given up its ports");
 }
 
-Test(engine, all_members_are_polled_while_one_has_ports)
+Test(etcd, all_members_are_polled_while_one_has_ports)
 {
     cr_expect(polls_members("https://127.0.0.1:1"));
     cr_expect_not(e->reaches);

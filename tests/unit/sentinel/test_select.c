@@ -1,4 +1,4 @@
-/* test_select.c - which follower is to lead next, if no lease and no vote says more. */
+/* test_select.c - which replica is to lead next, if no lease and no vote says more. */
 #include <criterion/criterion.h>
 
 #include "lib/base/clock.h"
@@ -9,7 +9,7 @@
 
 static struct sentinel s = {.periods = {.info = 10000, .ping = 1000}};
 static struct group g = {.sentinel = &s, .down_after_ms = 5000};
-static struct member leader = {.group = &g, .role = ROLE_PRIMARY}, newest, other;
+static struct member primary = {.group = &g, .role = ROLE_PRIMARY}, newest, other;
 static const struct member *old; /* the data of this one are */
 
 static void
@@ -49,7 +49,7 @@ add(struct member *m, uint64_t offset)
 static void
 begin(void)
 {
-    g.primary = &leader;
+    g.primary = &primary;
     g.replicas = NULL;
     s.hooks = NULL;
     add(&newest, 2);
@@ -84,7 +84,7 @@ static void
 begin_voting(void)
 {
     begin();
-    leader.votes = newest.votes = other.votes = true;
+    primary.votes = newest.votes = other.votes = true;
     newest.state = other.state = (struct server_state){.at_ms = clock_ms(), .data = 1};
 }
 
@@ -107,12 +107,12 @@ Test(select, a_member_comes_before_a_promoted_copy, .init = begin_voting)
     cr_expect_eq(select_best(&g), &newest, "the last server of a group goes on in this way");
 }
 
-/* The record's token is not known during a change, and new to a leader that has just ended. */
-Test(select, the_last_leader_is_known_at_another_address)
+/* The record's token is not known during a change, and new to a primary that has just ended. */
+Test(select, the_last_primary_is_known_at_another_address)
 {
     begin();
-    newest.state.led = 18;
-    other.state.led = 16;
+    newest.state.last_primary_token = 18;
+    other.state.last_primary_token = 16;
     g.renewal.token = 18;
     cr_assert(candidates_was_primary(&newest) && !candidates_was_primary(&other));
     g.epoch = 21;
@@ -131,7 +131,7 @@ admits(const struct group *group, const char *host, int port)
 }
 
 /* A node that has just changed its group still names the old one for a moment. */
-Test(select, another_groups_leader_at_the_old_address_does_not_count)
+Test(select, another_groups_primary_at_the_old_address_does_not_count)
 {
     static const struct node_hooks cluster = {.admits = admits};
     char state[] =
@@ -139,9 +139,9 @@ Test(select, another_groups_leader_at_the_old_address_does_not_count)
     const struct resp_value answer = {.type = RESP_BULK, .text = state};
     s.hooks = &cluster;
     g.name = "own";
-    leader.at.port = 1;
-    cr_assert(server_state_parse(&leader, &answer) && leader.state.leads == 16);
-    leader.at.port = 2;
-    cr_assert(!server_state_parse(&leader, &answer) && leader.state.is_foreign);
-    cr_assert(leader.state.leads == 0 && !leader.state.is_primary);
+    primary.at.port = 1;
+    cr_assert(server_state_parse(&primary, &answer) && primary.state.primary_token == 16);
+    primary.at.port = 2;
+    cr_assert(!server_state_parse(&primary, &answer) && primary.state.is_foreign);
+    cr_assert(primary.state.primary_token == 0 && !primary.state.is_primary);
 }

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "runtime/config/config.h"
-#include "lib/web/place.h"
+#include "lib/web/listen_address.h"
 
 static struct param_value v;
 static char error[PARAM_ERROR_MAX], text[PARAM_TEXT_MAX];
@@ -132,7 +132,7 @@ Test(param, a_port_alone_is_one_of_this_machine)
     expect("prometheus-listen", "9121", "127.0.0.1:9121");
     expect("prometheus-listen", "0.0.0.0:9121", "0.0.0.0:9121");
     expect("prometheus-listen", "[::1]:9121", "[::1]:9121");
-    cr_assert_str_eq(place_split("[::1]:9121", address), "9121");
+    cr_assert_str_eq(listen_address_split("[::1]:9121", address), "9121");
     cr_assert_str_eq(address, "::1");
     expect_error("prometheus-listen", "::1:9121", wrong);
     expect_error("prometheus-listen", "[]:9121", wrong);

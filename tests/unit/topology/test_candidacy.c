@@ -1,4 +1,4 @@
-/* test_candidacy.c - when a member that nobody has told whom to follow follows the leader. */
+/* test_candidacy.c - when a member that nobody has told whom to follow follows the primary. */
 #include <criterion/criterion.h>
 
 #include "lib/topology/ancestry.h"
@@ -7,14 +7,14 @@
 
 #define TOKEN 7
 #define BEGIN_MS 1000000
-#define WAIT_MS 3000 /* for a sentinel or an administrator to name the leader */
+#define WAIT_MS 3000 /* for a sentinel or an administrator to name the primary */
 #define ROUND_MS 10
 
 /* For how long the first member of three hears that the second one leads, until it follows. */
 static int64_t
 follows_after_ms(struct candidacy_now now)
 {
-    struct candidacy c = {.alive = 2, .primary = 1, .leads = TOKEN};
+    struct candidacy c = {.alive = 2, .primary = 1, .primary_token = TOKEN};
     election_by_vote(&c.election, 7, 2, false);
     for (now.ms = BEGIN_MS; now.ms < BEGIN_MS + 10 * WAIT_MS; now.ms += ROUND_MS)
         if (candidacy_turn(&c, &now) == CANDIDACY_REPLICATE)
@@ -34,18 +34,18 @@ Test(candidacy, a_member_that_missed_the_election_waits_once)
     expect_one_wait((struct candidacy_now){.promised = TOKEN - 1});
 }
 
-Test(candidacy, a_member_that_has_just_held_for_the_leader_waits_once)
+Test(candidacy, a_member_that_has_just_held_for_the_primary_waits_once)
 {
     expect_one_wait((struct candidacy_now){.promised = TOKEN, .held_ms = BEGIN_MS});
 }
 
-Test(candidacy, a_member_that_follows_a_silent_leader_waits_once)
+Test(candidacy, a_member_that_follows_a_silent_primary_waits_once)
 {
     expect_one_wait((struct candidacy_now){.promised = TOKEN - 1, .looks = true});
 }
 
-/* After a handover the new leader has no majority without it. */
-Test(candidacy, a_follower_that_has_voted_for_the_leader_follows_it_at_once)
+/* After a handover the new primary has no majority without it. */
+Test(candidacy, a_replica_that_has_voted_for_the_primary_follows_it_at_once)
 {
     struct candidacy_now now = {.promised = TOKEN, .held_ms = BEGIN_MS, .looks = true};
     cr_expect_leq(follows_after_ms(now), ROUND_MS);
@@ -79,7 +79,7 @@ Test(candidacy, a_replica_that_has_yielded_an_order_accepts_a_handover)
     static struct elector e = {.order = 1, .place = 2};
     const struct elector_facts f = {.now_ms = BEGIN_MS,
         .list = &list,
-        .wish = list.text,
+        .desired = list.text,
         .role = ELECTOR_REPLICA,
         .promised = TOKEN,
         .order = 1};
@@ -94,7 +94,7 @@ Test(candidacy, a_server_that_has_joined_a_group_forgets_the_list_of_an_earlier_
 {
     static const struct member_list list = {.version = {1, 1}, .id = 1, .text = "a:1 b:1 c:1"};
     static struct elector e = {.next = {.version = {TOKEN, 1}, .id = 2, .text = "b:1 c:1"}};
-    const struct elector_facts f = {.now_ms = BEGIN_MS, .list = &list, .wish = list.text};
+    const struct elector_facts f = {.now_ms = BEGIN_MS, .list = &list, .desired = list.text};
     cr_assert_eq(elector_step(&e, &f), ELECTOR_ASK);
     cr_expect_str_eq(e.asked, list.text);
 }
@@ -107,14 +107,19 @@ beside_a_new_disk(uint64_t step, bool joins)
     const struct elector_facts f = {.now_ms = BEGIN_MS,
         .run_id = "a",
         .list = &list,
-        .wish = list.text,
+        .desired = list.text,
         .promised = TOKEN,
         .data = TOKEN,
         .joins = joins};
     const uint64_t sum = elector_checksum(0, list.text);
     const struct votes_answer answers[] = {
-        {.server = "a", .group = sum, .wish = sum, .promised = TOKEN, .data = TOKEN, .list = list},
-        {.server = "b", .group = sum, .wish = sum, .memory = ELECTION_EMPTY},
+        {.server = "a",
+            .group = sum,
+            .desired = sum,
+            .promised = TOKEN,
+            .data = TOKEN,
+            .list = list},
+        {.server = "b", .group = sum, .desired = sum, .memory = ELECTION_EMPTY},
     };
     struct elector e = {0};
     cr_assert_eq(elector_step(&e, &f), ELECTOR_ASK);

@@ -1,4 +1,4 @@
-/* test_election.c - who may lead next, and until when a leader may answer. */
+/* test_election.c - who may lead next, and until when a primary may answer. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -36,7 +36,7 @@ Test(election, two_of_three_are_enough)
     expect(&e, ELECTION_WON, 2, false);
 }
 
-Test(election, a_newer_leader_counts_more_than_an_offset)
+Test(election, a_newer_primary_counts_more_than_an_offset)
 {
     struct election e = three();
     e.answer[0].holds = e.answer[1].holds = true;
@@ -45,11 +45,11 @@ Test(election, a_newer_leader_counts_more_than_an_offset)
     expect(&e, ELECTION_WON, 1, false);
 }
 
-Test(election, the_last_leader_has_its_whole_stream)
+Test(election, the_last_primary_has_its_whole_stream)
 {
     struct election e = three();
     e.answer[0].holds = e.answer[1].holds = true;
-    e.answer[0].led = 5;
+    e.answer[0].last_primary_token = 5;
     e.answer[0].offset = 0; /* its files do not say how far they are */
     expect(&e, ELECTION_WON, 0, false);
 }
@@ -91,7 +91,7 @@ Test(election, a_member_that_lacks_writes_counts_if_the_winner_must_have_them)
     expect(&e, ELECTION_WON, 0, false);
     e.answer[1].followed = 5;
     expect(&e, ELECTION_NEEDS_WHOLE, -1, false);
-    e.answer[0].led = 5;
+    e.answer[0].last_primary_token = 5;
     expect(&e, ELECTION_WON, 0, false);
     e.answer[1].followed = 6;
     expect(&e, ELECTION_NEEDS_WHOLE, -1, false);
@@ -142,7 +142,7 @@ Test(election, who_may_not_lead_does_not_keep_the_others_from_it)
     expect(&e, ELECTION_NEEDS_MEMBERS, -1, false);
 }
 
-Test(election, the_last_leader_is_silent_first)
+Test(election, the_last_primary_is_silent_first)
 {
     struct election e = three();
     struct elected r;
@@ -152,7 +152,7 @@ Test(election, the_last_leader_is_silent_first)
     cr_expect_eq(election_decide(&e, &r), ELECTION_NEEDS_TIME);
     cr_expect_eq(r.wait_ms, 700);
     e.answer[0].holds = true;
-    e.answer[0].led = 5;
+    e.answer[0].last_primary_token = 5;
     expect(&e, ELECTION_WON, 0, false);
 }
 
@@ -215,7 +215,7 @@ Test(lease_rules, a_lease_counts_from_when_members_followed)
     cr_expect_eq(lease_rules_promise(1000), 1250);
 }
 
-Test(lease_rules, nobody_follows_an_older_leader)
+Test(lease_rules, nobody_follows_an_older_primary)
 {
     cr_expect(lease_rules_may_replicate(5, 5));
     cr_expect_not(lease_rules_may_replicate(6, 5));

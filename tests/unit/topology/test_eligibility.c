@@ -147,7 +147,7 @@ Test(eligibility, which_replica_replaces_a_silent_primary)
     static const struct {
         bool is_cluster, was_linked;
         struct durability durability;
-        const char *leads; /* for each history */
+        const char *is_promoted; /* for each history */
     } rows[] = {
         {true, true, {PERSISTENCE_SNAPSHOTS, 1}, "yy---"},
         {true, true, {PERSISTENCE_LOG, 1}, "yy--y"},
@@ -162,7 +162,7 @@ Test(eligibility, which_replica_replaces_a_silent_primary)
                 rows[i].durability.write_quorum);
             answer(REPLICA, h, 100);
             s[REPLICA].was_linked = rows[i].was_linked;
-            cr_expect_eq(decide() != 0, rows[i].leads[h] == 'y', "row %u, history %d", i, h);
+            cr_expect_eq(decide() != 0, rows[i].is_promoted[h] == 'y', "row %u, history %d", i, h);
             g.validity = 0;
             cr_expect(decide() || !g.is_cluster);
             g.validity = 10;

@@ -17,7 +17,7 @@ judge(uint64_t data, uint64_t promised, bool serves)
     const struct promise_offer primary = {.token = OFFERED_TOKEN,
         .ancestry = ANCESTRY_ROOT,
         .votes = true,
-        .leads = true,
+        .is_primary = true,
         .named = true,
         .serves = serves};
     return promise_judge(&member, &primary);
