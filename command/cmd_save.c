@@ -200,7 +200,7 @@ cmd_lastsave(struct cmd *c)
 /* ---- SHUTDOWN -------------------------------------------------------------------------------------------------------------- */
 
 /* Valkey's options, which the master is not told. FAILOVER asks for what a cluster's primary does
- * anyway: it hands its slots to a replica, if it has one (master/supervise/away.h). */
+ * anyway: it hands its slots to a replica, if it has one (master/supervise/planned_outage.h). */
 #define END_SAFE (1u << 30)
 #define END_FAILOVER (1u << 31)
 

@@ -198,7 +198,7 @@ read_lookup_result(struct addresses *to)
 }
 
 bool
-addresses_look(struct addresses *to, const char *bind)
+addresses_find_async(struct addresses *to, const char *bind)
 {
     if (read_words(to, bind, AI_NUMERICHOST))
         return true;

@@ -39,6 +39,6 @@ bool addresses_is_missing(int error);
 bool addresses_find(struct addresses *to, const char *bind);
 /* The same without waiting. False: the result is not known yet; call again with the same words.
  * Only one lookup runs at a time, for the words of the last call. */
-bool addresses_look(struct addresses *to, const char *bind);
+bool addresses_find_async(struct addresses *to, const char *bind);
 
 #endif

@@ -78,14 +78,14 @@ static struct {
 /* ---- passed descriptors ---------------------------------------------------------------------- */
 
 void
-handover_leave(int fd)
+handover_pass_fd(int fd)
 {
     if (fd >= 0 && here.lefts < LEFT_MAX)
         here.left[here.lefts++] = (struct passed_fd){.fd = fd};
 }
 
 void
-handover_leave_settings(int fd)
+handover_pass_settings(int fd)
 {
     here.settings = fd;
 }
@@ -207,7 +207,7 @@ exec_by_fd(int self, char **environment)
 }
 
 void
-handover_go(const char *program, int64_t since_ns, const struct handover_work *work)
+handover_exec(const char *program, int64_t since_ns, const struct handover_work *work)
 {
     static char text[TEXT_MAX];
     int self = open("/proc/self/exe", O_PATH); /* it may be executable and not readable */
@@ -272,13 +272,13 @@ roll_back(const char *why)
 }
 
 void
-handover_end_asked(int signal)
+handover_note_shutdown(int signal)
 {
     back.signal = signal;
 }
 
 void
-handover_back(const char *why)
+handover_roll_back(const char *why)
 {
     roll_back(why);
 }
@@ -340,7 +340,7 @@ write_rollback_text(struct rollback_text *way, const struct handover_work *work)
 }
 
 void
-handover_has_places(unsigned places)
+handover_set_worker_slots(unsigned places)
 {
     struct handover_work work = here.work;
     if (back.program < 0 || places <= work.places)
@@ -417,7 +417,7 @@ read_passed_fds(const char *numbers)
     for (const char *p = numbers; *p >= '0' && *p <= '9'; p = end + (*end == ',')) {
         int fd = (int)strtol(p, &end, 10);
         if (fd > STDERR_FILENO && fcntl(fd, F_SETFD, FD_CLOEXEC) == 0)
-            handover_leave(fd);
+            handover_pass_fd(fd);
     }
 }
 
@@ -478,7 +478,7 @@ handover_begin(char **argv)
 }
 
 bool
-handover_has_come(void)
+handover_is_resumed(void)
 {
     return here.come;
 }
@@ -593,19 +593,19 @@ handover_lock(int fd)
 }
 
 bool
-handover_may_return(void)
+handover_may_roll_back(void)
 {
     return back.program >= 0;
 }
 
 void
-handover_before(void (*stop_children)(void))
+handover_set_child_killer(void (*stop_children)(void))
 {
     back.stop_children = stop_children;
 }
 
 void
-handover_watch(pid_t pid)
+handover_watch_child(pid_t pid)
 {
     back.other = pid;
 }
@@ -620,7 +620,7 @@ handover_hold_alarm(bool holds)
 }
 
 void
-handover_forget(void)
+handover_close_in_child(void)
 {
     if (back.program >= 0)
         close(back.program);

@@ -11,9 +11,9 @@
  * Every version reads this, and skips words that it does not know. The new program's start asks for
  * the descriptors that it needs, and creates the missing ones.
  *
- *     the old program           the new one                                  the old one again
- *     handover_go   -execve->   handover_begin, a start, handover_end
- *                                           or handover_back     -execve->   handover_begin, a start
+ *     the old program   handover_exec
+ *     the new one       handover_begin, a start, then handover_end or handover_roll_back
+ *     the old one       after a rollback: handover_begin, a start
  *
  * Clients stay connected: their sockets keep their numbers through execve, and the connection table
  * shows the new workers how far each client had come, as after a worker's death.
@@ -48,9 +48,9 @@ struct handover_work {
 /* ---- the old program ------------------------------------------------------------------------- */
 
 /* Passes this descriptor to the next program. It ignores a negative one. */
-void handover_leave(int fd);
+void handover_pass_fd(int fd);
 /* Passes the file with the values that CONFIG SET has changed (carried.h). */
-void handover_leave_settings(int fd);
+void handover_pass_settings(int fd);
 /* Seconds to add to each time limit of an upgrade: one for each GB in the files that are handed
  * over. A process needs time to exit in proportion to the pages that it has mapped, and holds its
  * file locks until then. Both programs call it, also in a signal handler. */
@@ -62,7 +62,7 @@ void handover_clear(void);
 void handover_rehearse(const char *program);
 /* Executes the program in the master, once all children have exited. since_ns: when the server
  * stopped serving clients. Returns only if it can execute neither that program nor this one. */
-void handover_go(const char *program, int64_t since_ns, const struct handover_work *work);
+void handover_exec(const char *program, int64_t since_ns, const struct handover_work *work);
 
 /* ---- the new program ------------------------------------------------------------------------- */
 
@@ -72,7 +72,7 @@ void handover_begin(char **argv);
  * symbolic link again. It is in private memory, because the master executes it. "": not known. */
 const char *handover_program(void);
 /* Did this program start by a handover or a rollback? The answer never changes. */
-bool handover_has_come(void);
+bool handover_is_resumed(void);
 /* After a rollback, why the new program did not take over; otherwise NULL. */
 const char *handover_refusal(void);
 struct handover_work handover_work(void);
@@ -95,26 +95,26 @@ int handover_region(void);
 bool handover_lock(int fd);
 
 /* Is a rollback still possible? */
-bool handover_may_return(void);
+bool handover_may_roll_back(void);
 /* Notes this program's number of worker slots. Slots that the old program lacked may get clients
  * too, so a rollback keeps that number. Call it before there are children. */
-void handover_has_places(unsigned places);
+void handover_set_worker_slots(unsigned places);
 /* Sets the function that kills all children and waits for them before a rollback. It runs in a
  * signal handler. */
-void handover_before(void (*stop_children)(void));
+void handover_set_child_killer(void (*stop_children)(void));
 /* Names a child outside the table of children that a rollback must kill too; 0: it has exited. */
-void handover_watch(pid_t pid);
+void handover_watch_child(pid_t pid);
 /* Delays the alarm from before a fork until the child is listed: else a rollback would leave it
  * running. Keeps errno. */
 void handover_hold_alarm(bool holds);
 /* In a child: closes the old program's file, which only the master needs. */
-void handover_forget(void);
+void handover_close_in_child(void);
 
 /* Notes that this signal has asked the server to shut down. A rollback sends it again, to the old
  * program. */
-void handover_end_asked(int signal);
+void handover_note_shutdown(int signal);
 /* Rolls back to the old program. Returns if a rollback is not possible. */
-void handover_back(const char *why);
+void handover_roll_back(const char *why);
 /* Call it once the server serves. Closes the passed descriptors that nobody has asked for, and
  * makes a rollback impossible. Returns for how many ns no client was served; 0: no new program took
  * over now. */

@@ -36,19 +36,19 @@
 #include "replication/cluster/cluster.h"
 #include "master/settings/carried.h"
 #include "master/settings/carried_users.h"
-#include "master/settings/filed_users.h"
+#include "master/settings/replicated_users.h"
 #include "master/supervise/children.h"
 #include "master/start/data_dir.h"
 #include "master/settings/features.h"
 #include "master/barrier.h"
 #include "master/handover.h"
-#include "master/start/headcount.h"
+#include "master/start/worker_count.h"
 #include "master/start/identity.h"
 #include "master/start/limits.h"
 #include "master/start/loss_note.h"
 #include "master/listen.h"
 #include "master/settings/options.h"
-#include "master/start/places.h"
+#include "master/start/preflight.h"
 #include "master/ports.h"
 #include "master/proc_title.h"
 #include "master/start/notices.h"
@@ -134,7 +134,7 @@ log_refusal(const char *why)
 static _Noreturn void
 refuse(const char *why)
 {
-    handover_back(why);
+    handover_roll_back(why);
     fprintf(stderr, "kvstash: %s\n", why);
     log_refusal(why);
     daemon_report(why);
@@ -215,7 +215,7 @@ static void
 begin_saves(struct control_sh *c)
 {
     struct persist_sh *p = &c->persist;
-    const bool upgrades = handover_has_come();
+    const bool upgrades = handover_is_resumed();
     const int64_t last_s = data.attached ? atomic_load(&p->save.last_s) : 0;
     /* the master reports a missing persister anew (no_persister.h) */
     const bool failed = data.attached &&
@@ -261,12 +261,12 @@ fill_control(void)
         control_clear_gauges(c, slot);
     c->descriptors = limits_own_descriptors(&settings);
     c->ns_per_tick = ticks_measure();
-    if (data.attached && !handover_has_come() && !carried_resume_users(&region, &settings, error))
+    if (data.attached && !handover_is_resumed() && !carried_resume_users(&region, &settings, error))
         abandon(error);
-    bool users_stay = carried_users_begin(c, &settings.values, handover_has_come() || carried_users_have_come());
+    bool users_stay = carried_users_begin(c, &settings.values, handover_is_resumed() || carried_users_have_come());
     const bool has_own_log = data.choice.source != LOADING_RDB && data.files.log.ours &&
         restored_may_be_own(&data.files.log, settings_text(&settings, PARAM_DIR));
-    filed_users_begin(c, &settings, data.backup.checksum != 0, data.attached || has_own_log);
+    replicated_users_begin(c, &settings, data.backup.checksum != 0, data.attached || has_own_log);
     if (!users_stay)
         log_open_access();
     limits_publish(&region, c);
@@ -315,7 +315,7 @@ settle_workers(void)
     if (handover_refusal() && work.workers)
         settings_set_number(&settings, PARAM_WORKERS, work.workers);
     children_count(&heritage, &settings.values);
-    resize_count(&heritage, heritage_workers(&heritage), (unsigned)settings_number(&settings, PARAM_OFFLOAD_WORKERS), work.places,
+    resize_set_worker_slots(&heritage, heritage_workers(&heritage), (unsigned)settings_number(&settings, PARAM_OFFLOAD_WORKERS), work.places,
         (unsigned)params[PARAM_WORKERS].max);
 }
 
@@ -385,7 +385,7 @@ is_filled_at_start(unsigned slot)
         return shm_search_is_used(&region);
     if (heritage_kind(&heritage, slot) == SHM_PROC_LOADER || heritage_kind(&heritage, slot) == SHM_PROC_COOLER)
         return false; /* see vacant_loaders and vacant_cooler */
-    bool may_have_clients = handover_has_come() && atomic_load(&region.slots[slot].generation) > 0;
+    bool may_have_clients = handover_is_resumed() && atomic_load(&region.slots[slot].generation) > 0;
     bool spare = slot < heritage_workers(&heritage) && slot >= settings_number(&settings, PARAM_WORKERS);
     return slot < heritage_slots(&heritage) && (!spare || may_have_clients || shm_mail_is_left(&region, slot));
 }
@@ -396,7 +396,7 @@ fill_slots(void)
 {
     char why[512];
     for (unsigned s = 0; s < region.nslots; s++) {
-        bool planned = handover_has_come() || atomic_load(&region.slots[s].state) == SHM_PROC_VACANT, wanted = is_filled_at_start(s);
+        bool planned = handover_is_resumed() || atomic_load(&region.slots[s].state) == SHM_PROC_VACANT, wanted = is_filled_at_start(s);
         if (wanted && shm_proc_fill(&region, s, planned))
             continue;
         if (wanted && heritage_kind(&heritage, s) != SHM_PROC_INDEXER) {
@@ -412,20 +412,20 @@ static void
 open_region(int *lock_fd)
 {
     open_directory(lock_fd);
-    data.restore_from = handover_has_come() || backup.order.argument ? NULL : options.restore_from; /* the start before this one took it */
+    data.restore_from = handover_is_resumed() || backup.order.argument ? NULL : options.restore_from; /* the start before this one took it */
     data.restore_until = options.restore_until;
     data.argument = backup.order.argument ? backup.order.argument : options.restore_until ? 0 : restored_checksum_argument(options.restore_from);
     data.receipt = restored_checksum_argument(options.restore_from) + 2 * restored_checksum_argument(options.restore_until);
     data.awaits_backup = backup.order.file != 0 && !backup.order.spent;
     if (!start_data_choose(&data)) {
-        if (backup.order.spent && !handover_has_come())
+        if (backup.order.spent && !handover_is_resumed())
             log_warning("--restore-from has no effect, because this member has run with it before. To start without this member's own data, delete %s/"
                 RESTORED_NAME, settings_text(&settings, PARAM_DIR));
         refuse(data.why);
     }
-    if (data.choice.what != BOOT_ATTACH && handover_may_return())
+    if (data.choice.what != BOOT_ATTACH && handover_may_roll_back())
         leave("cannot find the region that the server used before the upgrade");
-    if (data.choice.what == BOOT_ATTACH && !handover_has_come()) {
+    if (data.choice.what == BOOT_ATTACH && !handover_is_resumed()) {
         carried_resume_parameters(&region, &settings);
         start_data_choose_kept(&data);
     }
@@ -435,7 +435,7 @@ open_region(int *lock_fd)
     const uint64_t limit = limit_for(&settings.values, &region, atomic_load(&region.header->allowed_extents));
     shm_mixed_set_limit(&region, limit); /* loaders may run before the housekeeper */
     fill_slots();
-    handover_has_places(heritage_workers(&heritage)); /* only now: the old program would need memory for them, too */
+    handover_set_worker_slots(heritage_workers(&heritage)); /* only now: the old program would need memory for them, too */
     notices_region(&region, data.attached);
     limits_expect_pages(&region);
     limits_warn_of_page_tables(limit);
@@ -478,7 +478,7 @@ open_sockets(void)
     else
         fallback_use(FALLBACK_SHARING_LIMIT, "the limit suits %u workers", limits_sharing_workers(&settings));
     handover_take_connections(conn_table_file() == handover_connections());
-    tls_keeper_resume(&heritage);
+    tls_keeper_restore_ticket_key(&heritage);
 }
 
 /* ---- the program ----------------------------------------------------------------------------------------------------------- */
@@ -516,13 +516,13 @@ read_settings(void)
     bool whole = settings_load(&settings, &options, error);
     if (settings_moves(&settings))
         start_dir_leave(&options, settings_text(&settings, PARAM_DIR), whole && starts());
-    if (whole && starts() && !handover_has_come())
-        headcount_fit_processes(&settings);
-    headcount_inherit(&settings, handover_work().workers);
+    if (whole && starts() && !handover_is_resumed())
+        worker_count_fit_processes(&settings);
+    worker_count_inherit(&settings, handover_work().workers);
     asked = settings;
     carried_take(handover_settings(), &settings);
     if (whole && asked.source[PARAM_WORKERS] == SETTINGS_DEFAULT)
-        headcount_inherit(&asked, headcount_default(&asked));
+        worker_count_inherit(&asked, worker_count_default(&asked));
     if (!whole || !settings_check(&settings, error) || !users_begin(&settings, users_all_channels(&asked), error) ||
         (!options.given[OPTION_CHECK_REGION] && !options.given[OPTION_REGIONS] && !tls_keeper_check(&settings, error)))
         refuse(error);
@@ -539,13 +539,13 @@ rehearse(void)
     struct shm_error e;
     struct region_wish w = start_data_wish(&data);
     unsigned port = (unsigned)settings_number(&settings, PARAM_PORT), tls_port = (unsigned)settings_number(&settings, PARAM_TLS_PORT);
-    if (!places_check(&settings, error))
+    if (!preflight_check(&settings, error))
         refuse(error);
     w.nameless = access(w.dir, W_OK) != 0;
     if (!region_open_rehearse(&w, &settings.values, &e))
         refuse(e.text);
     /* asked by hand, it would find the server's own ports taken */
-    if (handover_has_come() && !listen_open(&heritage, settings_text(&settings, PARAM_BIND), &(struct listen_ports){port, tls_port, 0}, -1, &e))
+    if (handover_is_resumed() && !listen_open(&heritage, settings_text(&settings, PARAM_BIND), &(struct listen_ports){port, tls_port, 0}, -1, &e))
         refuse(e.text);
     puts(UPGRADE_GOOD);
 }
@@ -614,7 +614,7 @@ begin_work(void)
     if (work.rewrite)
         order_give(region.shared, ORDER_REWRITE, 0);
     barrier_hold_start(&children);
-    handover_before(stop_children);
+    handover_set_child_killer(stop_children);
 }
 
 /* An upgrade that adds no worker needs no more processes than the server had, and its clients would wait for the check. */
@@ -623,11 +623,11 @@ try_machine(void)
 {
     char error[SETTINGS_ERROR_MAX];
     const bool adds_workers = !handover_refusal() && settings_number(&settings, PARAM_WORKERS) > handover_work().workers;
-    if (adds_workers && !headcount_check(&settings, &heritage, error))
+    if (adds_workers && !worker_count_check(&settings, &heritage, error))
         refuse(error);
     if (!fallbacks_open())
         refuse("no memory for the table of fallbacks");
-    headcount_begin(&settings);
+    worker_count_begin(&settings);
     syscall_probe_report();
     if (settings_number(&settings, PARAM_SEAL_WORKERS) && seal_missing())
         fallback_use(FALLBACK_SEAL, "%s", seal_missing());
@@ -640,17 +640,17 @@ start(struct serve *s)
 {
     int lock_fd;
     char error[SETTINGS_ERROR_MAX];
-    if (settings_number(&settings, PARAM_DAEMONIZE) && !handover_has_come() && !daemon_begin())
+    if (settings_number(&settings, PARAM_DAEMONIZE) && !handover_is_resumed() && !daemon_begin())
         refuse("cannot daemonize: failed to create a process or pipe");
     serve_hold_signals();
     if (!converts)
         supervise_begin(settings_number(&settings, PARAM_SUPERVISED));
-    if (handover_has_come())
+    if (handover_is_resumed())
         supervise_already_ready();
     syscall_probe_run();
     open_log();
     /* In an upgrade a handler of SIGSEGV means that the new program serves (debian/upgrade). */
-    if (!handover_has_come() && settings_number(&settings, PARAM_CRASH_LOG_ENABLED))
+    if (!handover_is_resumed() && settings_number(&settings, PARAM_CRASH_LOG_ENABLED))
         panic_log_watch("the master", NULL);
     if (handover_refusal())
         log_warning("the new program did not take over: %s; kv-stash " KVSTASH_VERSION " keeps running", handover_refusal());
@@ -659,7 +659,7 @@ start(struct serve *s)
         log_notice("this is a temporary server, which turns the backup of --restore-from into a snapshot");
     notices_settings(&settings);
     notices_status_page(&settings);
-    if (!filed_users_read(&settings, error))
+    if (!replicated_users_read(&settings, error))
         refuse(error);
     if (settings_number(&settings, PARAM_CLUSTER_ENABLED) && !acl_builtin_create(ACL_BUILTIN_SENTINEL))
         refuse("cannot make the sentinel's login: there is no memory, or getrandom fails");
@@ -680,7 +680,7 @@ start(struct serve *s)
     s->upgrade = (struct upgrade){.heritage = &heritage, .children = &children, .options = &options,
         .begun = &settings, .lock = lock_fd, .log_pipe = log_pipe};
     begin_work();
-    if (!handover_may_return()) /* else it is for the way back that signals are watched */
+    if (!handover_may_roll_back()) /* else it is for the way back that signals are watched */
         deaths_watch_master(&heritage);
     s->load = (struct start_load){.heritage = &heritage, .dir = settings_text(&settings, PARAM_DIR),
         .nameless = data.nameless, .backup = data.backup, .argument = data.argument};
@@ -745,7 +745,7 @@ salvage(bool *unsaved)
         log_warning("%s", data.why);
         return false;
     }
-    if (condemned_stop(&data.kept, settings_text(&settings, PARAM_DIR), region.shared))
+    if (damaged_region_stop(&data.kept, settings_text(&settings, PARAM_DIR), region.shared))
         *unsaved = false;
     return true;
 }
@@ -792,7 +792,7 @@ finish(const struct serve *s)
         log_warning("the data were not saved: %s", shm_region_fate(&region));
     else if (!whole)
         log_warning("some acknowledged writes are missing from the append-only file: %s", shm_region_fate(&region));
-    loss_note_look(control);
+    loss_note_turn(control);
     const bool damaged = !partial && s->ending.keeps_data && shm_damage_is_known(&region);
     bool unsaved = damaged && atomic_load(&control->persist.aof_state) != PERSIST_AOF_ON;
     if (damaged && !keep && !data.nameless)
@@ -844,7 +844,7 @@ begin_clean(void)
         signal(usual[i], SIG_DFL);
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN);
-    if (handover_has_come()) /* one that came meanwhile is not lost */
+    if (handover_is_resumed()) /* one that came meanwhile is not lost */
         serve_hold_signals();
     else
         sigprocmask(SIG_SETMASK, &none, NULL);
@@ -882,7 +882,7 @@ main(int argc, char **argv)
     if (!options.given[OPTION_REGIONS] && !options.given[OPTION_CHECK_REGION])
         load_libraries();
     if (options.given[OPTION_TEST_CONFIG]) {
-        if (!places_check(&settings, error))
+        if (!preflight_check(&settings, error))
             refuse(error);
         notices_settings(&settings);
         notices_client_access(&settings, true);

@@ -181,7 +181,7 @@ bind_all(const struct heritage *h, enum kind kind, struct listener_set *p)
 }
 
 bool
-ports_find(const struct config_sh *wish)
+ports_resolve(const struct config_sh *wish)
 {
     struct listener_set next;
     bool changes = false;
@@ -190,7 +190,7 @@ ports_find(const struct config_sh *wish)
         read_listener_set(&next, wish, kind);
         changes |= next.port != 0 && !is_same_address(&ports.live[kind], &next);
     }
-    return !changes || addresses_look(&ports.found, next.bind);
+    return !changes || addresses_find_async(&ports.found, next.bind);
 }
 
 /* Would the server listen nowhere? Then nobody could connect to undo the change. */
@@ -346,7 +346,7 @@ replace_listeners(
 }
 
 void
-ports_take(const struct heritage *h, struct control_sh *control, const struct config_sh *live)
+ports_apply(const struct heritage *h, struct control_sh *control, const struct config_sh *live)
 {
     int backlog = (int)config_value(live, PARAM_TCP_BACKLOG);
     for (enum kind kind = CLEAR; kind < KINDS; kind++) {

@@ -25,12 +25,13 @@ void ports_begin(const struct config_sh *c, unsigned extra);
 
 /* Resolves the proposed `bind`, before ports_prepare. False: a name server has not answered yet;
  * call again with the same values. */
-bool ports_find(const struct config_sh *wish);
+bool ports_resolve(const struct config_sh *wish);
 /* Binds the proposed addresses on which the server does not listen yet. Returns NULL, or the reason
  * in CONFIG SET's words; then *id is the parameter at fault. */
 const char *ports_prepare(const struct heritage *h, const struct config_sh *wish, int *id);
 /* Switches to the prepared listeners, once the parameters are in force. */
-void ports_take(const struct heritage *h, struct control_sh *control, const struct config_sh *live);
+void ports_apply(
+    const struct heritage *h, struct control_sh *control, const struct config_sh *live);
 
 /* Fills in the listeners to poll, at most HERITAGE_LISTENERS_MAX. Returns how many. */
 unsigned ports_poll(struct pollfd *to);

@@ -111,14 +111,14 @@ tls_keeper_open(struct heritage *h, const struct settings *s, char error[SETTING
 }
 
 void
-tls_keeper_leave(const struct heritage *h)
+tls_keeper_save_ticket_key(const struct heritage *h)
 {
     if (h->tls && h->tls->tickets > 0)
         conn_table_note(&h->tls->ticket[0], sizeof h->tls->ticket[0]);
 }
 
 void
-tls_keeper_resume(const struct heritage *h)
+tls_keeper_restore_ticket_key(const struct heritage *h)
 {
     static const struct tls_ticket_key none;
     struct tls_ticket_key left;
@@ -157,7 +157,7 @@ answer_try_config(const struct heritage *h, struct control_sh *control, uint64_t
     const char *why = NULL;
     int id = -1;
     config_copy(&keeper.config, &t->wish);
-    if (!ports_find(&keeper.config))
+    if (!ports_resolve(&keeper.config))
         return;
     bool good = suits_tls(h, &keeper.config, &trouble);
     if (good)
@@ -229,8 +229,8 @@ apply_config(const struct heritage *h, struct control_sh *control)
     if (due && h->tls && tls_is_spoken(&keeper.config))
         reload_files(h->tls);
     if (due) {
-        ports_take(h, control, &keeper.config);
-        resize_take(h, control, &keeper.config);
+        ports_apply(h, control, &keeper.config);
+        resize_apply(h, control, &keeper.config);
     }
     order_answer(order, generation, 0);
     return true;
@@ -273,7 +273,7 @@ warn_of_expiry(time_t now, bool auto_reloads)
 }
 
 void
-tls_keeper_look(const struct heritage *h, struct control_sh *control)
+tls_keeper_turn(const struct heritage *h, struct control_sh *control)
 {
     int64_t now_ns = clock_ns();
     const struct order_sh *order = order_of(control, ORDER_TRY_CONFIG);

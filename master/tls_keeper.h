@@ -17,12 +17,12 @@ bool tls_keeper_check(const struct settings *s, char error[SETTINGS_ERROR_MAX]);
 bool tls_keeper_open(struct heritage *h, const struct settings *s, char error[SETTINGS_ERROR_MAX]);
 /* Before an upgrade: saves the session tickets' key, so that clients can resume their TLS sessions
  * with the next program. */
-void tls_keeper_leave(const struct heritage *h);
+void tls_keeper_save_ticket_key(const struct heritage *h);
 /* The next program restores that key, once it has the connection table. */
-void tls_keeper_resume(const struct heritage *h);
+void tls_keeper_restore_ticket_key(const struct heritage *h);
 /* Call it several times a second. It answers workers that want to change something
  * (config/tls_change.h), reads changed and renewed files, rotates the tickets' key, and warns
  * before a certificate expires. */
-void tls_keeper_look(const struct heritage *h, struct control_sh *control);
+void tls_keeper_turn(const struct heritage *h, struct control_sh *control);
 
 #endif

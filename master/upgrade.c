@@ -92,16 +92,16 @@ pass_descriptors(const struct upgrade *u)
     struct pollfd own[HERITAGE_LISTENERS_MAX];
     unsigned owns = ports_poll(own);
     handover_clear();
-    handover_leave_settings(settings);
-    handover_leave(u->lock);
-    handover_leave(h->region->fd);
+    handover_pass_settings(settings);
+    handover_pass_fd(u->lock);
+    handover_pass_fd(h->region->fd);
     for (unsigned i = 0; i < heritage_workers(h) * h->addresses; i++)
-        handover_leave(h->listener[i]);
+        handover_pass_fd(h->listener[i]);
     for (unsigned i = 0; i < owns; i++)
-        handover_leave(own[i].fd);
-    handover_leave(h->unix_listener);
+        handover_pass_fd(own[i].fd);
+    handover_pass_fd(h->unix_listener);
     if (h->count[SHM_PROC_EXPORTER] > 0)
-        handover_leave(h->metrics_listener);
+        handover_pass_fd(h->metrics_listener);
     return settings >= 0;
 }
 
@@ -279,7 +279,7 @@ exec_new_program(struct upgrade *u)
     }
     log_notice("%s takes over", program);
     barrier_finish(u->children);
-    deaths_tell(&u->children->dead, true);
+    deaths_log(&u->children->dead, true);
     for (unsigned slot = 0; slot < heritage_slots(u->heritage); slot++)
         shm_proc_ends(
             u->heritage->region, slot); /* a standby may be there until it is killed itself */
@@ -287,8 +287,8 @@ exec_new_program(struct upgrade *u)
     log_take(u->log_pipe);
     work.map = map_file(control_of(u));
     oom_leave();
-    tls_keeper_leave(u->heritage);
-    handover_go(program, u->paused_ns, &work);
+    tls_keeper_save_ticket_key(u->heritage);
+    handover_exec(program, u->paused_ns, &work);
     log_warning("neither %s nor this program can be executed: the server stops; %s", program,
         shm_region_fate(u->heritage->region));
     exit(1);
@@ -311,7 +311,7 @@ static void
 check_worker_slots(struct upgrade *u)
 {
     struct control_sh *c = u->heritage->region->shared;
-    unsigned places = resize_places(u->heritage, c);
+    unsigned places = resize_slots_needed(u->heritage, c);
     if (!places)
         u->workers = resize_workers(u->heritage, c);
     if (u->refused && u->refused == places)
@@ -325,7 +325,7 @@ check_worker_slots(struct upgrade *u)
 }
 
 void
-upgrade_look(struct upgrade *u)
+upgrade_turn(struct upgrade *u)
 {
     if (u->step == UPGRADE_NOT)
         check_worker_slots(u);
@@ -335,7 +335,7 @@ upgrade_look(struct upgrade *u)
         read_rehearsal(u);
     /* The next program would count a --restore-from that is still due as spent. */
     if (u->step == UPGRADE_WAITS && !restoring_is_awaited(control_of(u)) && !awaits_command(u) &&
-        away_may(&u->away, control_of(u), CONTROL_AWAY_UPGRADE, AWAY_MS))
+        planned_outage_may_begin(&u->away, control_of(u), CONTROL_AWAY_UPGRADE, AWAY_MS))
         u->step = UPGRADE_REHEARSED;
     if (u->step == UPGRADE_REHEARSED)
         stop_workers(u);

@@ -19,7 +19,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "master/supervise/away.h"
+#include "master/supervise/planned_outage.h"
 #include "master/supervise/children.h"
 #include "master/settings/options.h"
 #include "master/settings/settings.h"
@@ -32,7 +32,7 @@ enum upgrade_step {
     UPGRADE_NOT,
     UPGRADE_ASKED,
     UPGRADE_REHEARSES,
-    UPGRADE_WAITS, /* for MIGRATE and SAVE, and for the cluster (away.h) */
+    UPGRADE_WAITS, /* for MIGRATE and SAVE, and for the cluster (planned_outage.h) */
     UPGRADE_REHEARSED
 };
 
@@ -47,7 +47,7 @@ struct upgrade {
     unsigned workers; /* that serve, without those that have no slot yet */
     unsigned places;  /* the worker slots that CONFIG SET needs; 0: SIGUSR2 asked */
     unsigned refused; /* a number of slots that was refused; 0: none */
-    struct away away;
+    struct planned_outage away;
     unsigned rehearsal_s; /* its time limit */
     int64_t paused_ns;    /* since when the workers read no requests */
     pid_t rehearsal;
@@ -61,7 +61,7 @@ struct upgrade {
 void upgrade_ask(struct upgrade *u);
 /* Call it in each round of the master's loop, while the server is ready and is not shutting
  * down. */
-void upgrade_look(struct upgrade *u);
+void upgrade_turn(struct upgrade *u);
 /* Call it in all other rounds: workers that have begun to stop serve again. */
 void upgrade_suspend(struct upgrade *u);
 

@@ -96,7 +96,7 @@ first_ticket(struct feed *f)
     struct shm_error e;
     if (shm_ring_used_for(r, SHM_RING_STREAM) && mark != NO_MARK)
         return mark + 1; /* continues after a dead persister */
-    shm_stream_show(&f->stream, NO_MARK);
+    shm_stream_publish(&f->stream, NO_MARK);
     if (!shm_ring_commit(r, heritage_rings(f->p->heritage), &e) ||
         !shm_ring_switch(r, f->p->engine.slot, SHM_RING_STREAM, true, &e)) {
         log_warning("cannot serve replicas: %s", e.text);
@@ -111,13 +111,13 @@ feed_start(struct feed *f)
     struct shm_region *r = f->p->engine.region;
     if (!shm_back(r, f->sh->stream.span, sizeof f->sh->stream.span))
         return;
-    shm_stream_take(&f->stream, r, &f->sh->stream, f->p->engine.slot);
+    shm_stream_take_over(&f->stream, r, &f->sh->stream, f->p->engine.slot);
     uint64_t first = first_ticket(f);
     if (first == 0)
         return;
     log_merge_open(
         &f->merge, r, SHM_RING_STREAM, first, aof_needs_rings(f->p->aof) ? 0 : UINT64_MAX);
-    shm_stream_show(&f->stream, first - 1);
+    shm_stream_publish(&f->stream, first - 1);
     tickets_forget(&f->sh->tickets);
     atomic_store(&f->sh->quiet_to, 0);
     f->db = AOF_RENDER_NO_DB;
@@ -149,7 +149,7 @@ static void
 publish_stream(struct feed *f)
 {
     f->shown = f->merge.reader.expected;
-    shm_stream_show(&f->stream, f->shown - 1);
+    shm_stream_publish(&f->stream, f->shown - 1);
     f->has_published = true;
 }
 

@@ -4,7 +4,8 @@
  * housekeeper then checks it (worker/housekeeper/suspect_shards.h), and switches it off if it is damaged.
  * Recovery switches off the shards that it cannot repair. A region with a shard that is off counts
  * as damaged until its keyspace is wiped: no snapshot is made of it, and the master has the data
- * loaded again (master/supervise/repair.h). The verdict may be wrong (master/start/condemned.h).
+ * loaded again (master/supervise/repair.h). The verdict may be wrong
+ * (master/start/damaged_region.h).
  *
  * The words lie in the header's page and beside the locks, where older versions leave zeros.
  *
@@ -13,7 +14,7 @@
 #ifndef KVSTASH_SHM_DAMAGE_H
 #define KVSTASH_SHM_DAMAGE_H
 
-#include "shm/shm_home.h"
+#include "shm/shm_dir_location.h"
 #include "shm/shm_region.h"
 
 struct shm_damage_sh {
@@ -22,7 +23,8 @@ struct shm_damage_sh {
     _Atomic uint32_t rendered; /* shard + 1, see shm_damage_set_rendered; 0: none */
 };
 #define SHM_DAMAGE_AT 3568u
-_Static_assert(SHM_HOME_AT + sizeof(struct shm_home_sh) <= SHM_DAMAGE_AT, "it lies behind that");
+_Static_assert(SHM_DIR_LOCATION_AT + sizeof(struct shm_dir_location_sh) <= SHM_DAMAGE_AT,
+    "it lies behind that");
 
 #define SHM_DAMAGE_TEXT 80u
 

@@ -63,7 +63,7 @@ static void
 give_back(struct conn *c)
 {
     struct session *s = &c->session;
-    if (s->popped != CMD_POPPED_NOTHING && shm_mode_role(c->worker->engine.region) == SHM_LEADS)
+    if (s->popped != CMD_POPPED_NOTHING && shm_mode_role(c->worker->engine.region) == SHM_ROLE_PRIMARY)
         undelivered_keep(&c->worker->engine, (enum cmd_popped)s->popped, s->popped_db, 0, buf_head(&c->out), buf_pending(&c->out));
     s->popped = CMD_POPPED_NOTHING;
 }
@@ -73,7 +73,7 @@ static uint64_t
 led_under(const struct worker *w)
 {
     uint64_t role = atomic_load(&replica_shared(w->engine.control)->upstream.role_now);
-    return shm_mode_role(w->engine.region) == SHM_FOLLOWS ? 0 : role + 1;
+    return shm_mode_role(w->engine.region) == SHM_ROLE_REPLICA ? 0 : role + 1;
 }
 
 /* Has it followed another one since, and leads again? It may have lost what the replies tell then, and
@@ -143,7 +143,7 @@ is_lost(const struct conn *c)
 {
     const struct engine *e = &c->worker->engine;
     return c->session.confirmed != 0 &&
-        (shm_mode_role(e->region) == SHM_FOLLOWS || leads_anew(c->worker, c->held_led) ||
+        (shm_mode_role(e->region) == SHM_ROLE_REPLICA || leads_anew(c->worker, c->held_led) ||
             worker_now(c->worker) - c->held_at > (ev_tstamp)config_number(e, PARAM_REPL_TIMEOUT));
 }
 

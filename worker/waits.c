@@ -71,7 +71,7 @@ waits_begin(struct conn *c)
     ev_timer_init(&c->wait_time, on_wait_timer, 0., 0.);
     c->wait_left_ms = waiting_timeout_ms(&c->session);
     c->wait_limited = c->wait_left_ms > 0;
-    c->wait_led = shm_mode_role(c->worker->engine.region) == SHM_LEADS;
+    c->wait_led = shm_mode_role(c->worker->engine.region) == SHM_ROLE_PRIMARY;
     count_blocked(c, 1);
     hangup_watch(&c->worker->engine, c->session.fd, waiting_name(&c->session));
     start_timer(c);
@@ -86,7 +86,7 @@ needs_replicas(const struct conn *c)
     const struct engine *e = &c->worker->engine;
     const struct session *s = &c->session;
     const struct command_row *row = command_find_row(s->last_command, strlen(s->last_command));
-    bool led = shm_mode_role(e->region) == SHM_LEADS ||
+    bool led = shm_mode_role(e->region) == SHM_ROLE_PRIMARY ||
         (c->wait_led && !(s->flags & SESSION_CLOSE_AFTER_REPLY));
     return led && (!row || row->flags & (CMD_WRITE | CMD_READONLY)) && quorum_applies(e, s);
 }

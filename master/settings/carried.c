@@ -25,7 +25,7 @@
 #include "lib/base/xassert.h"
 #include "master/settings/carried_users.h"
 #include "master/settings/users.h"
-#include "master/start/headcount.h"
+#include "master/start/worker_count.h"
 #include "replication/replica/replica.h"
 #include "runtime/acl/acl_store.h"
 #include "runtime/server/control.h"
@@ -158,7 +158,7 @@ carried_write(const struct settings *begun, const struct control_sh *control)
     struct buf b;
     buf_init(&b);
     config_copy(&live, &control->config.live);
-    snprintf(said, sizeof said, "%u", headcount_default(begun));
+    snprintf(said, sizeof said, "%u", worker_count_default(begun));
     put_string(&b, DEFAULT_WORKERS);
     put_string(&b, said);
     put_string(&b, "");
@@ -191,7 +191,7 @@ carried_write(const struct settings *begun, const struct control_sh *control)
 static void
 take_default_workers(struct settings *s, const char *number)
 {
-    headcount_inherit(s, (unsigned)strtoul(number, NULL, 10));
+    worker_count_inherit(s, (unsigned)strtoul(number, NULL, 10));
     note_asked(&s->values, PARAM_WORKERS);
 }
 

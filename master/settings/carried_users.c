@@ -5,7 +5,7 @@
 
 #include "lib/base/log/log.h"
 #include "lib/acl/acl_file.h"
-#include "master/settings/filed_users.h"
+#include "master/settings/replicated_users.h"
 #include "runtime/acl/acl_start.h"
 #include "runtime/acl/acl_store.h"
 #include "runtime/server/control.h"
@@ -136,7 +136,7 @@ carried_users_begin(struct control_sh *c, const struct config_sh *next, bool goe
     acl_store_begin(c, goes_on, edits);
     if (acl_shared(c)->changes == 0)
         return false;
-    if (filed_users_count()) {
+    if (replicated_users_are_from_file()) {
         acl_shared(c)->edits = 0;
         acl_items_clear(acl_start_edited());
     } else {

@@ -12,7 +12,7 @@
 #include "master/settings/carried_users.h"
 #include "master/settings/rewrite.h"
 #include "master/settings/users.h"
-#include "master/supervise/errands.h"
+#include "master/supervise/worker_requests.h"
 
 static bool
 is_one_of(char c, const char *set)
@@ -102,9 +102,9 @@ edit_file(const struct settings *asked, const struct buf *known, const char *has
     struct buf text = {0}, stored = {0}, edited = {0}, said = {0};
     users_path(asked, named);
     const char *path = realpath(named, real) ?: named; /* a symbolic link stays one */
-    int error = errands_load(path, &text);
+    int error = worker_requests_read_file(path, &text);
     if (!error)
-        users_look(path, &text);
+        users_decode_file(path, &text);
     if (!error && append_hashes(&stored, &text) && is_same_hashes(&stored, known)) {
         append_edited(&edited, &text, hash);
         append_edited(&said, carried_users_said(), hash);

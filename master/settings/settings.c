@@ -20,7 +20,7 @@
 #include "lib/base/conf/conf.h"
 #include "lib/base/conf/conf_edit.h"
 #include "master/start/data_dir.h"
-#include "master/start/headcount.h"
+#include "master/start/worker_count.h"
 #include "master/start/start_dir.h"
 #include "runtime/config/change_rule.h"
 #include "runtime/config/database_limit.h"
@@ -289,7 +289,7 @@ fill_in(struct settings *s)
 {
     if (settings_number(s, PARAM_WORKERS) != 0)
         return;
-    settings_set_number(s, PARAM_WORKERS, headcount_default(s));
+    settings_set_number(s, PARAM_WORKERS, worker_count_default(s));
     s->source[PARAM_WORKERS] = SETTINGS_DEFAULT; /* who says 0 gives no number */
 }
 

@@ -13,7 +13,7 @@
 #include "lib/base/conf/conf.h"
 #include "lib/base/text.h"
 #include "master/settings/carried_users.h"
-#include "master/supervise/errands.h"
+#include "master/supervise/worker_requests.h"
 
 bool
 users_all_channels(const struct settings *s)
@@ -41,13 +41,13 @@ default_user(void)
 static char doubt[USERS_PATH_MAX + 256]; /* about the file that was read last */
 
 const char *
-users_doubt(void)
+users_file_warning(void)
 {
     return doubt;
 }
 
 void
-users_look(const char *path, struct buf *text)
+users_decode_file(const char *path, struct buf *text)
 {
     size_t len = 0, line = 1;
     char *plain = text_decode(buf_head(text), buf_pending(text), &len);
@@ -104,9 +104,9 @@ take_aclfile(const struct settings *s, bool channels, char error[SETTINGS_ERROR_
     struct buf text;
     buf_init(&text);
     users_path(s, path);
-    int why = errands_load(path, &text);
+    int why = worker_requests_read_file(path, &text);
     if (why == 0)
-        users_look(path, &text);
+        users_decode_file(path, &text);
     bool ok = why == 0 &&
         (s->patient ? take_known_users(&f, &text, path, channels)
                     : acl_file_read(&f, buf_head(&text), buf_pending(&text), path, channels));

@@ -24,9 +24,10 @@ bool users_all_channels(const struct settings *s);
 /* Where a user is defined a second time; NULL: none is. */
 const char *users_repeated(const struct settings *s);
 /* Turns an aclfile's text into UTF-8, which a sealed worker cannot do. Damaged UTF-16 stays, so its
- * lines are refused. users_doubt then has a sentence for the log about the encoding, or "". */
-void users_look(const char *path, struct buf *text);
-const char *users_doubt(void);
+ * lines are refused. users_file_warning then has a sentence for the log about the encoding, or
+ * "". */
+void users_decode_file(const char *path, struct buf *text);
+const char *users_file_warning(void);
 /* Where the aclfile is: a relative name is below the data directory. */
 void users_path(const struct settings *s, char path[USERS_PATH_MAX]);
 

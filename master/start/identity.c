@@ -14,7 +14,7 @@
 
 #include "lib/base/fd.h"
 #include "lib/base/log/log.h"
-#include "shm/shm_home.h"
+#include "shm/shm_dir_location.h"
 
 #define HEX "0123456789abcdef"
 
@@ -101,7 +101,7 @@ identity_write(const struct shm_region *r, const char *dir, struct shm_error *e)
     if (!fd_is_disk_full(errno))
         return false;
     log_warning("%s. The server starts without it, but cannot save until the disk has room", e->text);
-    shm_home(r->header)->nameless = 1;
+    shm_dir_location(r->header)->nameless = 1;
     return true;
 }
 

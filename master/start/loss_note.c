@@ -85,7 +85,7 @@ loss_note_open(const char *dir, bool restores)
 }
 
 void
-loss_note_look(const struct control_sh *c)
+loss_note_turn(const struct control_sh *c)
 {
     if (!note.is_open || loading_is_partial(&c->loading))
         return;

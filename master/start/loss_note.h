@@ -20,6 +20,6 @@ void loss_note_write(const char *dir, const char *name, const struct region_save
 void loss_note_open(const char *dir, bool restores);
 /* Call it in each round of the master's loop, and when the children have exited. It reads the disk
  * once a second, and only while there is a note. */
-void loss_note_look(const struct control_sh *c);
+void loss_note_turn(const struct control_sh *c);
 
 #endif

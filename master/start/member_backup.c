@@ -194,7 +194,7 @@ decide_backup(
         .has_until = o->restore_until != NULL,
         .note = restored_read(dir),
         .is_member = true,
-        .is_upgrade = handover_has_come()};
+        .is_upgrade = handover_is_resumed()};
     /* Clients wait during an upgrade, so it reads no file. A restore that is running continues. */
     if (!start.is_upgrade)
         gather_file_facts(&start, &named, b, s, o->restore_from);

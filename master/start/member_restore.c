@@ -321,9 +321,9 @@ member_restore_begin(struct member_restore *m)
     m->load->undecided = m->is_open && !b->order.spent;
     atomic_store(&r->awaited, b->is_awaited ? RESTORING_OWN : 0);
     atomic_store(&r->spent, b->order.spent ? b->order.argument : 0);
-    if (handover_has_come()) /* the previous program may have served for years */
+    if (handover_is_resumed()) /* the previous program may have served for years */
         atomic_store(&r->served_ns, (clock_boot_ns() - (RESTORE_WINDOW_S + 2) * SECOND_NS) | 1);
-    if (!handover_has_come() && !m->load->nameless)
+    if (!handover_is_resumed() && !m->load->nameless)
         keep_abandoned(m);
     if (m->is_open && !b->order.spent && b->order.file == 0)
         log_warning("--restore-from has no effect here: there is no %s, or it is empty. "
@@ -333,7 +333,7 @@ member_restore_begin(struct member_restore *m)
         log_notice("--restore-from: %s replaces the group's data when there is a primary, unless "
                    "the group has used this argument, or has served for more than a minute",
             m->named);
-    else if (m->is_open && b->order.file == 0 && !handover_has_come())
+    else if (m->is_open && b->order.file == 0 && !handover_is_resumed())
         log_warning("--restore-from has no effect: this member has run with %s before", m->named);
 }
 
@@ -349,7 +349,7 @@ member_restore_watch(struct member_restore *m, bool ready)
         handle_tool_exit(m);
     else if (m->output >= 0)
         log_output(m);
-    else if (m->is_open && clock_ms() >= m->again_ms && (ready || !handover_may_return()))
+    else if (m->is_open && clock_ms() >= m->again_ms && (ready || !handover_may_roll_back()))
         start_tool(m);
     const bool is_late = (m->load->undecided || restoring_is_awaited(c)) && !m->has_failed &&
         restoring_served_s(c) > RESTORE_WINDOW_S;

@@ -66,8 +66,8 @@ notices_settings(const struct settings *s)
     if (config_fsync(&s->values) != settings_number(s, PARAM_APPENDFSYNC))
         log_warning("%s: appendfsync always has no effect without appendonly yes",
             s->where[PARAM_APPENDFSYNC]);
-    if (users_doubt()[0])
-        log_warning("%s", users_doubt());
+    if (users_file_warning()[0])
+        log_warning("%s", users_file_warning());
     if (s->source[PARAM_REQUIREPASS] != SETTINGS_DEFAULT && !settings_text(s, PARAM_REQUIREPASS)[0])
         log_warning("%s: requirepass is empty: anyone can connect without a password",
             s->where[PARAM_REQUIREPASS]);

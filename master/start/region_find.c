@@ -94,7 +94,7 @@ describe_seeker(
         snprintf(place, 256, "%s", w->path);
     else
         default_region_path(place, w, dir);
-    home_describe(&s->home, dir, w->port);
+    dir_location_record(&s->home, dir, w->port);
     s->place = place;
     s->is_named = w->path != NULL;
     s->nameless = w->nameless;
@@ -107,8 +107,8 @@ region_find_note(struct shm_header_sh *h, const struct region_wish *w)
     char dir[PATH_MAX];
     if (!realpath(w->dir, dir))
         dir[0] = '\0'; /* then later checks find the case unclear */
-    home_describe(shm_home(h), dir, w->port);
-    shm_home(h)->nameless = w->nameless;
+    dir_location_record(shm_dir_location(h), dir, w->port);
+    shm_dir_location(h)->nameless = w->nameless;
 }
 
 /* ---- the search -------------------------------------------------------------------------------- */
@@ -142,7 +142,7 @@ use_best_region(struct region_place *p, const struct search *s)
     snprintf(p->path, sizeof p->path, "%s", s->best.path);
     p->there = true;
     p->whose = s->whose;
-    p->at_home = home_is_same(&s->best.home, &s->seeker->home);
+    p->at_home = dir_location_is_same(&s->best.home, &s->seeker->home);
     p->home = regions_home(&s->best, s->seeker);
 }
 

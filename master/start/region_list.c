@@ -46,7 +46,7 @@ print_region(void *arg, const struct region_file *f)
         snprintf(server, sizeof server, "runs, process %lu",
             (unsigned long)atomic_load(&f->header.master_pid));
     else
-        snprintf(server, sizeof server, "%s", regions_is_nobodys(f) ? "orphaned" : "was killed");
+        snprintf(server, sizeof server, "%s", regions_is_orphaned(f) ? "orphaned" : "was killed");
     put_path(path, f->path);
     put_path(dir, f->home.dir);
     printf(LINE, size, age, server, path, dir);

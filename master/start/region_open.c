@@ -81,7 +81,7 @@ region_open_claim(const struct shm_region *r, struct shm_error *e)
 static bool
 clients_stay(void)
 {
-    return handover_has_come() && conn_table_fits(handover_connections());
+    return handover_is_resumed() && conn_table_fits(handover_connections());
 }
 
 /* The common shard has the users and the scripts, so an upgrade keeps it even if no client stays. The new workers then find what
@@ -91,7 +91,7 @@ recover_in_child(struct shm_region *r)
 {
     if (clients_stay()) {
         shm_recover_data(r);
-    } else if (handover_has_come()) {
+    } else if (handover_is_resumed()) {
         shm_recover_data(r);
         shm_mail_shut_all(r);
     } else {
@@ -110,10 +110,10 @@ recover(struct shm_region *r)
         recover_in_child(r);
         _exit(0);
     }
-    handover_watch(pid);
+    handover_watch_child(pid);
     handover_hold_alarm(false);
     bool ended = pid > 0 && waitpid(pid, &status, 0) == pid;
-    handover_watch(0);
+    handover_watch_child(0);
     return ended ? status : -1;
 }
 
@@ -158,7 +158,7 @@ region_open_is_small(uint64_t bytes)
     return bytes < SMALL_BYTES;
 }
 
-/* Workers of both kinds, and no fewer places than the program before had (resize_count). */
+/* Workers of both kinds, and no fewer places than the program before had (resize_set_worker_slots). */
 static unsigned
 workers_for(const struct region_wish *w, uint64_t bytes)
 {
@@ -270,7 +270,7 @@ judge(struct shm_region *r, const struct region_wish *w, const struct region_pla
 {
     if (!shm_region_attach(r, p->path, why))
         return BOOT_FOUND_FOREIGN;
-    if (handover_may_return() && is_of_too_old_server(r, why)) /* another program has rehearsed */
+    if (handover_may_roll_back() && is_of_too_old_server(r, why)) /* another program has rehearsed */
         return BOOT_FOUND_FOREIGN;
     if (!region_open_claim(r, why))
         return BOOT_FOUND_FOREIGN;
@@ -368,7 +368,7 @@ keys_of(const struct shm_region *r)
 static bool
 is_emptied(const struct shm_region *r)
 {
-    return !handover_has_come() && received_has_files(r->shared) &&
+    return !handover_is_resumed() && received_has_files(r->shared) &&
         emptied_by_full_sync(r->shared) && keys_of(r) == 0;
 }
 
@@ -477,7 +477,7 @@ region_open_rehearse(const struct region_wish *w, const struct config_sh *c, str
     if (!region_find(&p, w, e) || !shm_region_attach(&r, p.path, e))
         return false;
     bool can = region_open_holds_nothing(&r) ? fail(e, "the region %s is incomplete", p.path)
-        : handover_has_come() && !handover_lock(r.fd)
+        : handover_is_resumed() && !handover_lock(r.fd)
         ? fail(e, "the configuration selects the region %s, but the server uses another one: changing it requires a restart", p.path)
         : !is_of_too_old_server(&r, e) && is_servable(&r, w, e) && resize_rehearse(&r, c, e) && has_room_for_page(&r, w, e);
     shm_region_close(&r, false);

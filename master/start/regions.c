@@ -22,7 +22,7 @@ static bool
 is_region(const struct region_file *f)
 {
     return (f->header.magic == SHM_MAGIC || f->header.magic == SHM_MAGIC_CLUSTER) &&
-        home_is_sound(&f->home);
+        dir_location_is_sound(&f->home);
 }
 
 bool
@@ -35,7 +35,7 @@ regions_read(struct region_file *f, const char *path)
         return false;
     bool ok = fstat(fd, &st) == 0 && S_ISREG(st.st_mode) &&
         pread(fd, &f->header, sizeof f->header, 0) == (ssize_t)sizeof f->header &&
-        pread(fd, &f->home, sizeof f->home, SHM_HOME_AT) == (ssize_t)sizeof f->home &&
+        pread(fd, &f->home, sizeof f->home, SHM_DIR_LOCATION_AT) == (ssize_t)sizeof f->home &&
         is_region(f) && strlen(path) < sizeof f->path;
     if (ok) {
         snprintf(f->path, sizeof f->path, "%s", path);
@@ -122,19 +122,20 @@ regions_home(const struct region_file *f, const struct region_seeker *s)
 {
     if (!f->home.dir[0])
         return BOOT_HOME_UNTOLD;
-    switch (home_look(&f->home)) {
-    case HOME_UNSEEN:
+    switch (dir_location_check(&f->home)) {
+    case DIR_LOCATION_UNSEEN:
         return BOOT_HOME_UNSEEN;
-    case HOME_COVERED:
-        if (!home_succeeds(&f->home, &s->home))
+    case DIR_LOCATION_COVERED:
+        if (!dir_location_is_successor(&f->home, &s->home))
             return BOOT_HOME_UNSEEN;
-        return home_went(&f->home, &s->home) ? BOOT_HOME_REPLACED : BOOT_HOME_COVERED;
-    case HOME_THERE:
-        if (home_is_same(&f->home, &s->home))
+        return dir_location_went_with_container(&f->home, &s->home) ? BOOT_HOME_REPLACED
+                                                                    : BOOT_HOME_COVERED;
+    case DIR_LOCATION_THERE:
+        if (dir_location_is_same(&f->home, &s->home))
             return BOOT_HOME_HERE;
         return f->home.nameless ? BOOT_HOME_THERE : check_recorded_dir(f);
-    case HOME_GONE: /* a copy of it may stand in its place */
-        if (home_is_same(&f->home, &s->home) || links_to_seeker(f, s))
+    case DIR_LOCATION_GONE: /* a copy of it may stand in its place */
+        if (dir_location_is_same(&f->home, &s->home) || links_to_seeker(f, s))
             return BOOT_HOME_HERE;
         return f->home.nameless ? BOOT_HOME_GONE : check_recorded_dir(f);
     }
@@ -175,8 +176,8 @@ identity_of(const struct region_file *f, const struct region_seeker *s, enum boo
 static bool
 is_served_for_others(const struct region_file *f, const struct region_seeker *s)
 {
-    return f->served && !home_is_same(&f->home, &s->home) && strcmp(f->path, s->place) != 0 &&
-        identity_compare(&s->id, &f->header) == IDENTITY_STRANGE;
+    return f->served && !dir_location_is_same(&f->home, &s->home) &&
+        strcmp(f->path, s->place) != 0 && identity_compare(&s->id, &f->header) == IDENTITY_STRANGE;
 }
 
 bool
@@ -200,7 +201,7 @@ regions_whose(const struct region_file *f, const struct region_seeker *s)
 }
 
 bool
-regions_is_nobodys(const struct region_file *f)
+regions_is_orphaned(const struct region_file *f)
 {
     static const struct region_seeker somebody = {.place = ""};
     return regions_whose(f, &somebody) == BOOT_NOBODYS;

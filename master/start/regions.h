@@ -4,8 +4,8 @@
  * A region belongs to a data directory by identity: both carry the lineage of the data, and the
  * directory's kvstash.id names the region that had them last (identity.h). Neither the region's
  * path nor the directory's matters: several containers that share /dev/shm may each have a /data.
- * If the identities differ, the region's record of its directory (home.h) shows whether a server
- * may still need it.
+ * If the identities differ, the region's record of its directory (dir_location.h) shows whether a
+ * server may still need it.
  *
  * Process: master. Locks: takes a region's for a moment, to see whether a server holds it. Fails: a
  * file that cannot be read is left out.
@@ -17,7 +17,7 @@
 #include <stdint.h>
 
 #include "master/start/boot.h"
-#include "master/start/home.h"
+#include "master/start/dir_location.h"
 #include "master/start/identity.h"
 
 struct region_file {
@@ -28,7 +28,7 @@ struct region_file {
     bool served;     /* a server runs on it */
     /* as they were when it was read */
     struct shm_header_sh header;
-    struct shm_home_sh home;
+    struct shm_dir_location_sh home;
 };
 
 /* False: there is no region at this path, or it cannot be read. */
@@ -47,7 +47,7 @@ bool regions_is_of_this_boot(const struct shm_header_sh *h);
 /* A data directory, as a start sees it. */
 struct region_seeker {
     struct identity id;
-    struct shm_home_sh home;
+    struct shm_dir_location_sh home;
     const char *place; /* where it would create a region */
     bool is_named;     /* a parameter names that path */
     bool nameless;     /* the directory can hold no identity */
@@ -59,6 +59,6 @@ enum boot_whose regions_whose(const struct region_file *f, const struct region_s
 /* Is the seeker's directory a copy of the region's, which is still there? */
 bool regions_is_of_original(const struct region_file *f, const struct region_seeker *s);
 /* Would any start remove it, once no server runs on it? */
-bool regions_is_nobodys(const struct region_file *f);
+bool regions_is_orphaned(const struct region_file *f);
 
 #endif

@@ -198,7 +198,7 @@ restore_until_find(struct restore_until *u, const char *from, const struct surve
 }
 
 void
-restore_until_tell(const struct restore_until *u)
+restore_until_log(const struct restore_until *u)
 {
     char when[TIME_TEXT_MAX] = "an unknown time";
     if (u->found_s != 0)

@@ -34,6 +34,6 @@ bool restore_until_read(struct restore_until *u, const char *text);
 bool restore_until_find(
     struct restore_until *u, const char *from, const struct survey_names *names);
 /* Logs the point that was found. */
-void restore_until_tell(const struct restore_until *u);
+void restore_until_log(const struct restore_until *u);
 
 #endif

@@ -21,7 +21,7 @@
 #include "lib/base/supervise.h"
 #include "lib/base/xassert.h"
 #include "master/handover.h"
-#include "master/start/headcount.h"
+#include "master/start/worker_count.h"
 #include "master/start/identity.h"
 #include "master/start/loss_note.h"
 #include "master/supervise/resize.h"
@@ -127,7 +127,7 @@ fit_workers(struct start_data *d, unsigned most, uint64_t bytes)
     }
     if (region_open_is_small(bytes))
         settings_set_number(d->settings, PARAM_OFFLOAD_WORKERS, 0);
-    resize_count(d->heritage, (unsigned)settings_number(d->settings, PARAM_WORKERS),
+    resize_set_worker_slots(d->heritage, (unsigned)settings_number(d->settings, PARAM_WORKERS),
         (unsigned)settings_number(d->settings, PARAM_OFFLOAD_WORKERS), handover_work().places,
         most);
 }
@@ -136,7 +136,7 @@ fit_workers(struct start_data *d, unsigned most, uint64_t bytes)
 static void
 fit_loaders(struct start_data *d)
 {
-    const unsigned wanted = MIN(start_load_slots(), headcount_loaders(d->settings, d->heritage));
+    const unsigned wanted = MIN(start_load_slots(), worker_count_loaders(d->settings, d->heritage));
     const unsigned taken = heritage_slots(d->heritage);
     const unsigned least = d->choice.what == BOOT_LOAD ? 1 : 0;
     const unsigned most = d->region->nslots > taken ? d->region->nslots - taken : least;
@@ -283,7 +283,7 @@ gather_facts(const struct start_data *d)
 {
     return (struct boot_facts){.region = d->found,
         .ended = d->place.ended,
-        .goes_on = handover_has_come(),
+        .goes_on = handover_is_resumed(),
         .appendonly = config_requires_log(&d->settings->values),
         .allows_log = config_allows_default_log(&d->settings->values),
         .default_log = config_has_default_log(&d->settings->values),
@@ -321,7 +321,7 @@ start_data_choose(struct start_data *d)
         set_error(d, "%s", d->choice.text);
         return fail_keeping_region(d);
     }
-    d->is_condemned = !d->nameless && condemned_is_reason(&d->choice, &facts);
+    d->is_only_damaged = !d->nameless && damaged_region_is_reason(&d->choice, &facts);
     if (d->choice.what == BOOT_ATTACH)
         fit_workers(d, resize_workers_max(d->heritage, d->region), shm_region_room(d->region));
     else
@@ -430,7 +430,7 @@ save_beside_files(struct start_data *d)
 static bool
 keep_region(struct start_data *d)
 {
-    return !d->choice.keep_region || d->nameless || d->is_condemned || save_beside_files(d);
+    return !d->choice.keep_region || d->nameless || d->is_only_damaged || save_beside_files(d);
 }
 
 /* This may change the choice. The older files need to be whole only if it does not. */
@@ -440,7 +440,7 @@ salvage_damaged_region(struct start_data *d)
     const struct survey_names names = names_of_files(d);
     if (!save_beside_files(d))
         return false;
-    if (condemned_start(&d->kept, &d->choice, &d->files, &names,
+    if (damaged_region_start(&d->kept, &d->choice, &d->files, &names,
             config_requires_log(&d->settings->values),
             settings_text(d->settings, PARAM_SAVE)[0] != '\0')) {
         d->own_ticket = UINT64_MAX;
@@ -557,10 +557,10 @@ attach_region(struct start_data *d, const struct region_wish *w)
     xassert_debug(d->found.found == BOOT_FOUND_VALID && !d->restore_from);
     if (!region_open_attach(r, REGION_OPEN_TRIES, &e))
         return set_error(d, "%s", e.text);
-    const struct shm_home_sh home = *shm_home(r->header);
+    const struct shm_dir_location_sh home = *shm_dir_location(r->header);
     region_find_note(r->header, w);
     if (!d->nameless && !identity_write(r, w->dir, &e)) {
-        *shm_home(r->header) = home;
+        *shm_dir_location(r->header) = home;
         return set_error(d, "%s", e.text);
     }
     d->attached = true;
@@ -595,7 +595,7 @@ log_restore(const struct start_data *d, const char *dir)
 {
     const struct restored last = restored_read(dir).last;
     if (d->restore_from && d->restore_until)
-        restore_until_tell(&d->until);
+        restore_until_log(&d->until);
     if (d->restore_from && d->restore_until && settings_text(d->settings, PARAM_REPLICAOF)[0])
         log_warning("this server is a replica, so its primary will replace the restored data; to "
                     "keep them, restore without replicaof");
@@ -667,7 +667,7 @@ bool
 start_data_take(struct start_data *d)
 {
     const struct region_wish w = start_data_wish(d);
-    if (!(d->is_condemned ? salvage_damaged_region(d) : verify_files(d)))
+    if (!(d->is_only_damaged ? salvage_damaged_region(d) : verify_files(d)))
         return fail_keeping_region(d);
     loss_note_open(w.dir, d->restore_from || d->kept.is_loaded);
     log_choice(d);

@@ -13,7 +13,7 @@
 #define KVSTASH_MASTER_START_DATA_H
 
 #include "master/start/boot.h"
-#include "master/start/condemned.h"
+#include "master/start/damaged_region.h"
 #include "master/start/region_open.h"
 #include "master/start/restored.h"
 #include "master/settings/settings.h"
@@ -37,9 +37,9 @@ struct start_data {
     struct kept_file may_replace; /* the snapshot that the next save may replace */
     bool attached;                /* the region was found, not made */
     char why[BOOT_TEXT_MAX];      /* of a refusal */
-    struct condemned kept;        /* the file with the keys of a region that is given up */
+    struct damaged_region kept;   /* the file with the keys of a region that is given up */
     /* private */
-    bool is_condemned; /* the region is given up only because it counts as damaged */
+    bool is_only_damaged; /* the region is given up only because it counts as damaged */
     struct region_place place;
     struct boot_region found;
     struct survey files;

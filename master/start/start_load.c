@@ -185,7 +185,7 @@ note_argument(struct start_load *s)
     const struct shm_region *r = s->heritage->region;
     const uint64_t receipt = atomic_load(&((struct control_sh *)r->shared)->members) ? restoring_receipt(r->shared) : 0;
     bool replicates = s->argument != 0 &&
-        (shm_mode_role(r) == SHM_FOLLOWS || replica_count(replica_shared(r->shared), REPLICA_IS_ONLINE, 0) > 0);
+        (shm_mode_role(r) == SHM_ROLE_REPLICA || replica_count(replica_shared(r->shared), REPLICA_IS_ONLINE, 0) > 0);
     bool is_current = s->noted.known && (s->noted.replicated || !replicates) && (receipt == 0 || receipt == s->noted.receipt);
     if (s->nameless || s->undecided || is_current)
         return;

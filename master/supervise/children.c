@@ -160,7 +160,7 @@ spawn(struct children *c, unsigned place, void (*run)(const struct heritage *h))
                 close(c->child[i].orders);
         if (!shared) {
             close(channel[1]);
-            handover_forget();
+            handover_close_in_child();
         }
         c->heritage->orders = channel[0];
         c->heritage->report = &c->report[place];
@@ -246,7 +246,7 @@ static void
 record_crash(const struct children *c, unsigned i, const char *cause)
 {
     char who[DEATHS_WHO];
-    deaths_who(c->heritage, &c->report[i], who);
+    deaths_describe_child(c->heritage, &c->report[i], who);
     test_record_crash(c->child[i].pid, who, cause);
 }
 
@@ -311,7 +311,7 @@ reap(struct children *c, enum reaping how)
         info.si_pid = 0;
     }
     if (how != REAP_SILENTLY)
-        deaths_tell(&c->dead, how == REAP_ENDING);
+        deaths_log(&c->dead, how == REAP_ENDING);
 }
 
 void
@@ -352,11 +352,11 @@ void
 children_watch(struct children *c, int64_t timeout_ms)
 {
     char who[DEATHS_WHO], state = '?';
-    pid_t stuck = watchdog_look(&c->watch, timeout_ms, &state);
+    pid_t stuck = watchdog_find_stuck(&c->watch, timeout_ms, &state);
     for (unsigned i = 0; i < CHILDREN_MAX && stuck; i++) {
         if (c->child[i].pid != stuck)
             continue;
-        deaths_who(c->heritage, &c->report[i], who); /* before its end */
+        deaths_describe_child(c->heritage, &c->report[i], who); /* before its end */
         if (kill_child(c, i, "killed by the master, made no progress"))
             log_warning("process %d blocked other processes and made no progress for %ld ms: killed. It was %s, in process state %c",
                 (int)stuck, (long)timeout_ms, who, state);
@@ -385,7 +385,7 @@ children_kill_behind(struct children *c, uint64_t epoch)
         char who[DEATHS_WHO];
         if (slot < 0 || atomic_load(&c->heritage->region->slots[slot].epoch) >= epoch)
             continue;
-        deaths_who(c->heritage, &c->report[i], who);
+        deaths_describe_child(c->heritage, &c->report[i], who);
         if (kill_child(c, i, "killed by the master, held up the shutdown"))
             log_warning("process %d is blocking the shutdown with a long-running command: killed. It was %s", (int)pid, who);
     }
@@ -502,14 +502,14 @@ await_drained(struct children *c, unsigned timeout_ms)
 void
 children_end(struct children *c, unsigned timeout_ms)
 {
-    deaths_tell(&c->dead, true);
+    deaths_log(&c->dead, true);
     order_drain(c);
     await_drained(c, timeout_ms);
     for (unsigned i = 0; i < CHILDREN_MAX; i++) {
         if (!c->child[i].pid)
             continue;
         char who[DEATHS_WHO];
-        deaths_who(c->heritage, &c->report[i], who);
+        deaths_describe_child(c->heritage, &c->report[i], who);
         log_warning("process %d did not stop in time: killed. It was %s", (int)c->child[i].pid, who);
         if (timeout_ms >= KILLED_MS) /* a failed start waits too briefly to prove a hang */
             record_crash(c, i, "killed by the master, did not exit");

@@ -83,7 +83,7 @@ slot_of(const struct heritage *h, const struct report *r)
 }
 
 void
-deaths_who(const struct heritage *h, const struct report *r, char text[DEATHS_WHO])
+deaths_describe_child(const struct heritage *h, const struct report *r, char text[DEATHS_WHO])
 {
     char who[32], doing[DEATHS_DOING], ran[DEATHS_DOING + 16];
     role_name(h, slot_of(h, r), who);
@@ -205,16 +205,16 @@ deaths_add(struct deaths *d, const siginfo_t *info, const struct report *r, int6
         .reaped_ns = clock_ns()};
     char who[DEATHS_WHO];
     copy_command_name(r, death.doing);
-    deaths_who(d->heritage, r, who);
+    deaths_describe_child(d->heritage, r, who);
     if (crashed && logs_crashes(d->heritage))
         panic_log(&r->crash, who, death.doing);
     if (d->n == DEATHS_WAITING)
-        deaths_tell(d, true);
+        deaths_log(d, true);
     d->waiting[d->n++] = death;
 }
 
 void
-deaths_tell(struct deaths *d, bool all)
+deaths_log(struct deaths *d, bool all)
 {
     unsigned left = 0;
     int64_t now = d->n > 0 ? clock_ns() : 0;

@@ -40,7 +40,7 @@ struct deaths {
 
 /* Describes a child's role and current command, from its report: "worker 0, which ran get". */
 #define DEATHS_WHO 160
-void deaths_who(const struct heritage *h, const struct report *r, char text[DEATHS_WHO]);
+void deaths_describe_child(const struct heritage *h, const struct report *r, char text[DEATHS_WHO]);
 
 void deaths_init(struct deaths *d, const struct heritage *h);
 /* A child's forks write into its report. If one of them has crashed, logs that and clears it. */
@@ -49,7 +49,7 @@ void deaths_of_helper(const struct deaths *d, struct report *r, pid_t child);
 void deaths_add(struct deaths *d, const siginfo_t *info, const struct report *r, int64_t killed_ns);
 /* Logs the deaths that need wait no longer; with `all`, every one. Call it in each round of the
  * loop. */
-void deaths_tell(struct deaths *d, bool all);
+void deaths_log(struct deaths *d, bool all);
 /* From here on the master's own crash is logged, too. */
 void deaths_watch_master(const struct heritage *h);
 

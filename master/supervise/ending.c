@@ -33,7 +33,7 @@ refuse(struct ending *e, struct control_sh *c, const char *why)
     atomic_store(&c->followed_until_ms, 0);
     order_answer(order_of(c, ORDER_SHUTDOWN), e->number, 0);
     e->step = ENDING_NOT;
-    away_end(&e->away, c);
+    planned_outage_withdraw(&e->away, c);
     e->moved_ns = 0;
     e->stuck = false;
     return false;
@@ -70,7 +70,7 @@ may_leave(struct ending *e, const struct control_sh *c, unsigned flags)
     if (e->has_successor && awaited_has_one_copy(c) && clock_ns() - e->began_ns < MIN(patience_ms, ADMISSION_MS) * 1000000)
         return false; /* or it could not take over */
     if (loading_is_partial(&c->loading) ||
-        away_may(&e->away, c, followed ? CONTROL_AWAY_FOLLOWED : CONTROL_AWAY_END, patience_ms))
+        planned_outage_may_begin(&e->away, c, followed ? CONTROL_AWAY_FOLLOWED : CONTROL_AWAY_END, patience_ms))
         return true;
     if (followed && !has_asked) /* the first words are Redis's */
         log_notice("Waiting for replicas before shutting down: one may take over within %.1f s", (double)patience_ms / 1000);
@@ -175,7 +175,7 @@ ending_look(struct ending *e, const struct heritage *h, struct control_sh *c)
         return refuse(e, c, "shutdown cancelled on request");
     if (e->step == ENDING_NOT) {
         e->saves = save_is_due(h->region, flags);
-        /* Only once, because a replica links again at a sentinel's first order. A cluster's agent waits in away_may. */
+        /* Only once, because a replica links again at a sentinel's first order. A cluster's agent waits in planned_outage_may_begin. */
         e->has_successor = !config_value(&c->config.live, PARAM_CLUSTER_ENABLED) && awaited_has_candidate(c);
         e->step = ENDING_LEAVES;
         e->began_ns = clock_ns();

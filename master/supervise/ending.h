@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "master/supervise/away.h"
+#include "master/supervise/planned_outage.h"
 #include "runtime/server/control.h"
 #include "runtime/server/heritage.h"
 
@@ -23,7 +23,7 @@ struct ending {
     enum ending_step step;
     uint64_t number;  /* of the end in progress */
     int64_t began_ns; /* when it began */
-    struct away away; /* LEAVES */
+    struct planned_outage away; /* LEAVES */
     uint64_t epoch;   /* HOLDS: when it has passed, no writer is under way any more */
     bool saves;       /* a last save is due */
     bool is_nosave;   /* the last order is SHUTDOWN NOSAVE */

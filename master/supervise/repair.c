@@ -50,7 +50,7 @@ static void
 try_remedy(struct repair *r, const struct heritage *h, const struct control_sh *c)
 {
     const bool hands_over = r->away.order != 0 || remedy_choose(c) == REMEDY_HAND_OVER;
-    if (hands_over && !away_may(&r->away, c, CONTROL_AWAY_FOLLOWED, HAND_OVER_MS))
+    if (hands_over && !planned_outage_may_begin(&r->away, c, CONTROL_AWAY_FOLLOWED, HAND_OVER_MS))
         return;
     if (remedy_choose(c) == REMEDY_FULL_SYNC && awaits_full_sync(r, c))
         return;
@@ -69,19 +69,19 @@ end_repair(struct repair *r, struct control_sh *c)
     atomic_fetch_and(&c->persist.refuse_writes, ~(uint32_t)PERSIST_REFUSE_RDB);
     if (atomic_load(&c->persist.save.last_failed))
         atomic_store(&c->persist.save.scheduled, 1);
-    away_end(&r->away, c);
+    planned_outage_withdraw(&r->away, c);
     const int64_t now = clock_ns(), took_ns = now - r->loading_ns;
     const bool was_slow = r->loading_ns != 0 && took_ns > SECOND_NS;
     *r = (struct repair){.next_ns = was_slow ? now + REST_FACTOR * took_ns : 0};
 }
 
 void
-repair_look(struct repair *r, const struct heritage *h, bool ends)
+repair_turn(struct repair *r, const struct heritage *h, bool ends)
 {
     struct control_sh *c = h->region->shared;
     char text[REMEDY_TEXT];
     const bool loads = loading_is_partial(&c->loading) || order_is_open(order_of(c, ORDER_RELOAD));
-    loss_note_look(c);
+    loss_note_turn(c);
     if (r->is_logged && !loads && shm_damage_repairs(h->region) != r->repairs)
         end_repair(r, c);
     const uint64_t repairs = shm_damage_repairs(h->region);
@@ -93,7 +93,7 @@ repair_look(struct repair *r, const struct heritage *h, bool ends)
         r->repairs = repairs;
     }
     if (ends)
-        away_end(&r->away, c);
+        planned_outage_withdraw(&r->away, c);
     else if (!loads && clock_ns() >= r->next_ns)
         try_remedy(r, h, c);
 }

@@ -10,21 +10,21 @@
 #ifndef KVSTASH_MASTER_REPAIR_H
 #define KVSTASH_MASTER_REPAIR_H
 
-#include "master/supervise/away.h"
+#include "master/supervise/planned_outage.h"
 #include "runtime/server/heritage.h"
 
 /* The caller zeroes it first. */
 struct repair {
     bool is_logged;
-    int64_t loading_ns; /* when the last try ordered a load; 0: it did not */
-    uint64_t repairs;   /* shm_damage_repairs when the damage was logged */
-    struct away away;   /* the handover in progress */
-    int64_t next_ns;    /* of the next try */
-    int64_t pause_ns;   /* before that one */
-    int64_t linked_ns;  /* a replica: when it last had a link to its primary */
+    int64_t loading_ns;         /* when the last try ordered a load; 0: it did not */
+    uint64_t repairs;           /* shm_damage_repairs when the damage was logged */
+    struct planned_outage away; /* the handover in progress */
+    int64_t next_ns;            /* of the next try */
+    int64_t pause_ns;           /* before that one */
+    int64_t linked_ns;          /* a replica: when it last had a link to its primary */
 };
 
 /* Call it in each round of the master's loop. ends: the server is shutting down. */
-void repair_look(struct repair *r, const struct heritage *h, bool ends);
+void repair_turn(struct repair *r, const struct heritage *h, bool ends);
 
 #endif

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "lib/base/log/log.h"
-#include "master/start/headcount.h"
+#include "master/start/worker_count.h"
 #include "master/start/limits.h"
 #include "master/start/region_open.h"
 #include "runtime/connections/descriptors.h"
@@ -188,7 +188,7 @@ refuse_workers(const struct heritage *h, int64_t workers, unsigned now)
     unsigned most = resize_workers_max(h, h->region);
     if (workers == 0)
         return "0 (automatic) is only valid at startup: give a number";
-    const char *limit = headcount_refusal(now, (unsigned)workers);
+    const char *limit = worker_count_refusal(now, (unsigned)workers);
     if (limit)
         return limit;
     if (workers <= heritage_workers(h) - h->offloads)
@@ -227,7 +227,7 @@ resize_refusal(const struct heritage *h, const struct control_sh *control,
 /* ---- changes --------------------------------------------------------------------------------- */
 
 void
-resize_count(
+resize_set_worker_slots(
     struct heritage *h, unsigned workers, unsigned offloads, unsigned before, unsigned most)
 {
     unsigned places = workers + offloads > before ? workers + offloads : before;
@@ -237,7 +237,7 @@ resize_count(
 }
 
 void
-resize_take(const struct heritage *h, struct control_sh *control, const struct config_sh *live)
+resize_apply(const struct heritage *h, struct control_sh *control, const struct config_sh *live)
 {
     if (config_value(live, PARAM_REGION_SIZE) == size)
         return;
@@ -277,7 +277,7 @@ resize_workers(const struct heritage *h, const struct control_sh *control)
 }
 
 unsigned
-resize_places(const struct heritage *h, const struct control_sh *control)
+resize_slots_needed(const struct heritage *h, const struct control_sh *control)
 {
     int64_t wanted = config_value(&control->config.live, PARAM_WORKERS);
     unsigned most = resize_workers_max(h, h->region);

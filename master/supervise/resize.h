@@ -31,7 +31,7 @@ const char *resize_refusal(const struct heritage *h, const struct control_sh *co
  * region. False: e names the region-size that they need. */
 bool resize_rehearse(const struct shm_region *r, const struct config_sh *c, struct shm_error *e);
 /* Applies region-size, once the parameters are in force. */
-void resize_take(
+void resize_apply(
     const struct heritage *h, struct control_sh *control, const struct config_sh *live);
 
 /* Call it regularly. The region shrinks with a lowered memory limit, and grows back with that limit to
@@ -40,13 +40,13 @@ void resize_follow_limit(struct shm_region *r, struct control_sh *control);
 
 /* Sets the number of slots for these workers and offload workers (server/offload.h): at least
  * `before`, which the previous program had, and at most `most`, which the region has. */
-void resize_count(
+void resize_set_worker_slots(
     struct heritage *h, unsigned workers, unsigned offloads, unsigned before, unsigned most);
 
 /* How many workers serve. */
 unsigned resize_workers(const struct heritage *h, const struct control_sh *control);
 /* How many worker slots the parameter needs; 0: there are enough. */
-unsigned resize_places(const struct heritage *h, const struct control_sh *control);
+unsigned resize_slots_needed(const struct heritage *h, const struct control_sh *control);
 
 /* How many workers fit into this region beside the other lasting processes and one indexer. */
 unsigned resize_workers_max(const struct heritage *h, const struct shm_region *r);

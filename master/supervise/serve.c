@@ -19,7 +19,7 @@
 #include "lib/base/daemon.h"
 #include "lib/base/log/log.h"
 #include "lib/base/supervise.h"
-#include "master/supervise/errands.h"
+#include "master/supervise/worker_requests.h"
 #include "master/barrier.h"
 #include "master/handover.h"
 #include "master/supervise/no_persister.h"
@@ -27,7 +27,7 @@
 #include "master/ports.h"
 #include "master/proc_title.h"
 #include "master/settings/reload.h"
-#include "master/start/headcount.h"
+#include "master/start/worker_count.h"
 #include "master/start/limits.h"
 #include "master/start/notices.h"
 #include "master/supervise/resize.h"
@@ -161,7 +161,7 @@ act_on_changes(struct serve *s)
     s->generation = generation;
     s->forks = s->children->forks;
     proc_title_set(&control->config.live, control->config_file);
-    headcount_follow(&control->config.live);
+    worker_count_apply_config(&control->config.live);
     limits_follow_clients(config_value(&control->config.live, PARAM_MAXCLIENTS));
     oom_adjust(&control->config.live, s->children);
 }
@@ -179,7 +179,7 @@ ask_end(struct serve *s, int sig)
     if (insists)
         order_amend(order_of(control, ORDER_SHUTDOWN), number, CONTROL_END_SAVE, CONTROL_END_NOSAVE | CONTROL_END_NOW);
     s->end_signal = sig;
-    handover_end_asked(sig);
+    handover_note_shutdown(sig);
 }
 
 static void
@@ -238,7 +238,7 @@ serve_run(struct serve *s)
         {.fd = s->heritage->master_wake, .events = POLLIN}, {.fd = s->log_pipe, .events = POLLIN},
         {.fd = s->heritage->doze_timer, .events = POLLIN}, {.events = POLLIN}};
     for (int events = 0;;) {
-        s->children->vacant = s->ready || s->load.runs ? vacant_look(s->heritage, control_of(s)) : workers_vacant(s->heritage);
+        s->children->vacant = s->ready || s->load.runs ? vacant_update_workers(s->heritage, control_of(s)) : workers_vacant(s->heritage);
         s->children->vacant += vacant_cooler(s->heritage, control_of(s), s->ready);
         s->children->vacant += vacant_indexers(s->heritage) + vacant_loaders(s->heritage, control_of(s), s->load.runs);
         children_keep(s->children);
@@ -259,19 +259,19 @@ serve_run(struct serve *s)
         s->failed = children_hopeless(s->children);
         if (s->failed)
             return "the server cannot continue: shutting down";
-        if (s->children->unserved > 0 && handover_may_return())
-            handover_back("one of its processes died before it was ready");
+        if (s->children->unserved > 0 && handover_may_roll_back())
+            handover_roll_back("one of its processes died before it was ready");
         notices_pages(s->heritage->region, &control_of(s)->config.live);
         tell_supervisor(s);
         barrier_release_start(s->children);
         become_ready(s);
         if (s->ready && s->ending.step == ENDING_NOT)
-            upgrade_look(&s->upgrade);
+            upgrade_turn(&s->upgrade);
         else
             upgrade_suspend(&s->upgrade);
         look_at_file(s);
         resize_follow_limit(s->heritage->region, control_of(s));
-        repair_look(&s->repair, s->heritage, s->ending.step != ENDING_NOT);
+        repair_turn(&s->repair, s->heritage, s->ending.step != ENDING_NOT);
         if (s->reload_waits && reload(s->asked, s->options, control_of(s))) {
             s->reload_waits = false;
             bool refused = atomic_load(&control_of(s)->config.reload_refused) != 0;
@@ -279,8 +279,8 @@ serve_run(struct serve *s)
                 supervise_ready(refused ? "Ready to accept connections; the configuration has an error and was not reloaded" : "Ready to accept connections");
         }
         act_on_changes(s);
-        errands_do(control_of(s), s->options, s->asked);
-        tls_keeper_look(s->heritage, control_of(s));
+        worker_requests_serve(control_of(s), s->options, s->asked);
+        tls_keeper_turn(s->heritage, control_of(s));
         if (ending_look(&s->ending, s->heritage, control_of(s)))
             return s->end_signal == SIGTERM ? "SIGTERM: shutting down" : s->end_signal == SIGINT ? "SIGINT: shutting down" : "SHUTDOWN: shutting down";
         if (ending_is_held_up(&s->ending, config_value(&control_of(s)->config.live, PARAM_WORKER_TIMEOUT)))

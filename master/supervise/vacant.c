@@ -69,7 +69,7 @@ is_vacant(
 }
 
 unsigned
-vacant_look(const struct heritage *h, const struct control_sh *control)
+vacant_update_workers(const struct heritage *h, const struct control_sh *control)
 {
     unsigned n = 0, workers = resize_workers(h, control);
     for (unsigned slot = 0; slot < heritage_workers(h); slot++) {

@@ -16,7 +16,7 @@
 #include "runtime/server/heritage.h"
 
 /* Call it in each round of the loop. Returns how many workers' slots are to stay vacant. */
-unsigned vacant_look(const struct heritage *h, const struct control_sh *control);
+unsigned vacant_update_workers(const struct heritage *h, const struct control_sh *control);
 /* Call it in each round too. Has the indexers started if there is a search index. Returns how many
  * of their slots are to stay vacant. */
 unsigned vacant_indexers(const struct heritage *h);

@@ -177,7 +177,7 @@ progress_time_ns(const struct watchdog *w, unsigned slot, int64_t before_ns, int
 }
 
 pid_t
-watchdog_look(struct watchdog *w, int64_t timeout_ms, char *state)
+watchdog_find_stuck(struct watchdog *w, int64_t timeout_ms, char *state)
 {
     int64_t now = clock_ns(), before_ns = w->looked_ns;
     bool late = now - before_ns > LATE_NS;

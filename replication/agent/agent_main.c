@@ -149,7 +149,8 @@ handle_away_order(struct agent *a)
     struct order_last last = order_last(order);
     if (a->away != last.number)
         a->away_ms = a->answered_ms = clock_ms();
-    bool deserted = last.what == CONTROL_AWAY_FOLLOWED && shm_mode_role(e->region) == SHM_LEADS &&
+    bool deserted = last.what == CONTROL_AWAY_FOLLOWED &&
+        shm_mode_role(e->region) == SHM_ROLE_PRIMARY &&
         replica_count(replica_shared(e->control), REPLICA_IS_ONLINE, 0) == 0 &&
         clock_ms() - a->away_ms >= RENEW_MS;
     long long timeout_s = config_value(&e->control->config.live, PARAM_SHUTDOWN_TIMEOUT);

@@ -96,7 +96,7 @@ is_old(const struct control_sh *c, const struct cluster_map_sh *m)
 static bool
 is_primary_with_old_map(const struct engine *e)
 {
-    return shm_mode_role(e->region) == SHM_LEADS && is_old(e->control, e->map);
+    return shm_mode_role(e->region) == SHM_ROLE_PRIMARY && is_old(e->control, e->map);
 }
 
 void
@@ -149,7 +149,7 @@ cluster_role_is_new(const struct engine *e)
 static bool
 was_demoted(const struct engine *e)
 {
-    return !e->exec.map_follows && (is_alone(e) || shm_mode_role(e->region) == SHM_FOLLOWS) &&
+    return !e->exec.map_follows && (is_alone(e) || shm_mode_role(e->region) == SHM_ROLE_REPLICA) &&
         !cluster_role_is_new(e);
 }
 

@@ -155,7 +155,7 @@ cmd_kvstash_in_doubt(struct cmd *c)
 static bool
 serves_import(const struct engine *e, unsigned slot)
 {
-    return e->map && !e->exec.map_follows && shm_mode_role(e->region) == SHM_LEADS &&
+    return e->map && !e->exec.map_follows && shm_mode_role(e->region) == SHM_ROLE_PRIMARY &&
         (!votes_needs_lease(e) || votes_has_lease(e)) && e->map->other[slot] != CLUSTER_NOBODY;
 }
 

@@ -129,7 +129,7 @@ cmd_kvstash_received(struct cmd *c)
         return;
     if (c->argc > 4)
         cmd_error_syntax(c);
-    else if (!e->map || shm_mode_role(e->region) != SHM_LEADS ||
+    else if (!e->map || shm_mode_role(e->region) != SHM_ROLE_PRIMARY ||
         atomic_load(&e->region->header->state) != SHM_REGION_READY)
         cmd_error(c, "TRYAGAIN This node is not a primary that has loaded its data");
     else if (c->argc == 2)

@@ -15,7 +15,7 @@ enum remedy {
     REMEDY_HAND_OVER, /* the primary of a group or a cluster's shard becomes a replica first */
     REMEDY_RELOAD,    /* the server loads its append-only file */
     REMEDY_FAILOVER,  /* the operator promotes a replica */
-    REMEDY_RESTART,   /* the operator restarts the server (master/start/condemned.h) */
+    REMEDY_RESTART,   /* the operator restarts the server (master/start/damaged_region.h) */
     REMEDY_RESTORE,   /* the same with an incomplete append-only file: no snapshot is loaded */
 };
 

@@ -147,7 +147,7 @@ replica_begin(struct shm_region *region)
 {
     struct replica_sh *r = replica_shared(region->shared);
     if (replica_role(r).host[0])
-        shm_mode_follow_first(region);
+        shm_mode_start_as_replica(region);
     else if (shm_ring_used_for(region, SHM_RING_STREAM))
         atomic_store(&r->upstream.feeds, UPSTREAM_FEEDS);
 }
@@ -260,7 +260,7 @@ replica_truncate(const struct replica_sh *r, struct shm_stream *s)
         return;
     }
     s->at = applied;
-    shm_stream_show(s, 0);
+    shm_stream_publish(s, 0);
 }
 
 void
@@ -320,7 +320,8 @@ replica_loaded(struct shm_region *region, unsigned rings)
             offsetof(struct replica_sh, to) - offsetof(struct replica_sh, from)                    \
     }
 
-/* An upgrade leaves the stream's bytes in place; their spans identify them (shm_stream_take). */
+/* An upgrade leaves the stream's bytes in place; their spans identify them
+ * (shm_stream_take_over). */
 static const struct part_last lasts[] = {RANGE(LAST_REPLICA_IDS, ids_now, wanted),
     RANGE(LAST_REPLICA_WANTED, wanted, needed),
     RANGE(LAST_REPLICA_ROLE, upstream.role_now, upstream.asked),

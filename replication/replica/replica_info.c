@@ -161,7 +161,7 @@ put_stream(struct engine *e, struct buf *text, const struct replica_sh *r)
     /* a client that sees the primary's offset on a replica must be able to read those writes
      * there */
     uint64_t applied = replica_has_data(r) ? r->upstream.applied : 0;
-    uint64_t reported = shm_mode_role(e->region) == SHM_FOLLOWS ? applied : end;
+    uint64_t reported = shm_mode_role(e->region) == SHM_ROLE_REPLICA ? applied : end;
     bool kept = replica_has_backlog(r);
     replica_ids(r, &ids);
     buf_printf(text, "master_failover_state:%s\r\nmaster_replid:%s\r\nmaster_replid2:%s\r\n",
@@ -209,7 +209,7 @@ struct replica_role
 replica_reported_role(const struct engine *e)
 {
     const struct replica_role role = replica_role(replica_shared(e->control));
-    bool begins = !role.host[0] && shm_mode_role(e->region) == SHM_FOLLOWS;
+    bool begins = !role.host[0] && shm_mode_role(e->region) == SHM_ROLE_REPLICA;
     return begins ? votes_alone : role;
 }
 

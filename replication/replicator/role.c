@@ -83,7 +83,7 @@ take_stream(struct replicator *r)
 {
     struct shm_stream_sh *s = &r->sh->stream;
     if (shm_back(r->engine.region, s->span, sizeof s->span))
-        shm_stream_take(&r->stream, r->engine.region, s, r->engine.slot);
+        shm_stream_take_over(&r->stream, r->engine.region, s, r->engine.slot);
 }
 
 /* Ends the CLIENT PAUSE that stopped writers for the failover. A paused replica would not apply the
@@ -123,7 +123,7 @@ become_replica(struct replicator *r, const struct replica_role *role)
     bool was_primary = atomic_load(&v->primary_token) != 0 ||
         /* a primary from before management */
         (managed_on(&r->engine) && !replica_role(r->sh).host[0]);
-    if (shm_mode_role(r->engine.region) != SHM_FOLLOWS)
+    if (shm_mode_role(r->engine.region) != SHM_ROLE_REPLICA)
         atomic_store(&l->role_ms, clock_ms()); /* a cluster's clients wait from now on */
     if (was_primary) { /* first of all, nobody may take it for the primary any more */
         atomic_store(&r->engine.control->alone, 1);
@@ -135,8 +135,8 @@ become_replica(struct replicator *r, const struct replica_role *role)
         /* management may end later */
         atomic_store(&managed_shared(r->engine.control)->leased_ns, 0);
     }
-    if (shm_mode_role(r->engine.region) != SHM_FOLLOWS || !atomic_load(&l->reads)) {
-        shm_mode_set_role(r->engine.region, r->engine.slot, SHM_FOLLOWS);
+    if (shm_mode_role(r->engine.region) != SHM_ROLE_REPLICA || !atomic_load(&l->reads)) {
+        shm_mode_set_role(r->engine.region, r->engine.slot, SHM_ROLE_REPLICA);
         SHM_POINT();
         atomic_store(&l->reads, 1);
         SHM_POINT();
@@ -257,11 +257,11 @@ become_primary(struct replicator *r)
         SHM_POINT();
     }
     atomic_store(&r->sh->upstream.renames, 0);
-    if (shm_mode_role(r->engine.region) == SHM_LEADS)
+    if (shm_mode_role(r->engine.region) == SHM_ROLE_PRIMARY)
         return true;
     if (!give_stream(r))
         return false;
-    shm_mode_set_role(r->engine.region, r->engine.slot, SHM_LEADS);
+    shm_mode_set_role(r->engine.region, r->engine.slot, SHM_ROLE_PRIMARY);
     if (votes_needs_lease(&r->engine))
         log_notice("this server is now the primary, with token %lu",
             (unsigned long)atomic_load(&v->primary_token));
@@ -294,7 +294,7 @@ role_close_clients(struct replicator *r)
     const struct replica_role role = replica_role(r->sh);
     const uint64_t last = atomic_load(&v->closes);
     size_t n = 0;
-    if (last == 0 || shm_mode_role(r->engine.region) != SHM_FOLLOWS)
+    if (last == 0 || shm_mode_role(r->engine.region) != SHM_ROLE_REPLICA)
         return;
     struct client_view *all = moving_clients_and_all(&r->engine, &n);
     if (!all)
@@ -373,7 +373,7 @@ role_open(struct replicator *r)
         atomic_store(&r->sh->upstream.state, UPSTREAM_NONE);
         return; /* role_turn repeats an interrupted order */
     }
-    shm_mode_set_role(r->engine.region, r->engine.slot, SHM_FOLLOWS);
+    shm_mode_set_role(r->engine.region, r->engine.slot, SHM_ROLE_REPLICA);
     atomic_store(&r->sh->upstream.reads, 1);
     take_stream(r);
     upstream_reconnect(r->upstream);
@@ -402,7 +402,7 @@ is_settled(struct replicator *r, const struct replica_role *role)
 {
     if (votes_is_alone(role)) /* it awaits an election or an order; a primary may exist */
         return !votes_on(&r->engine);
-    return shm_mode_role(r->engine.region) == (role->host[0] ? SHM_FOLLOWS : SHM_LEADS);
+    return shm_mode_role(r->engine.region) == (role->host[0] ? SHM_ROLE_REPLICA : SHM_ROLE_PRIMARY);
 }
 
 bool

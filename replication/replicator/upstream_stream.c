@@ -282,7 +282,7 @@ run_command(struct upstream *l, const struct resp_request *q, size_t place)
     if (end > s->at) { /* else an interrupted attempt has already added it to the backlog */
         size_t have = (size_t)(s->at - l->at);
         shm_stream_append(s, buf_head(&l->link.in) + place + have, q->bytes - have);
-        shm_stream_show(s, 0); /* first, so that the backlog has all that has run */
+        shm_stream_publish(s, 0); /* first, so that the backlog has all that has run */
     }
     bool asks = asks_for_ack(q);
     uint64_t mark = votes_mark(q), handover = votes_handover(q);

@@ -147,7 +147,7 @@ change_events_must_wait(
 bool
 change_events_are_own(const struct engine *e)
 {
-    return !e->tx.bare && !e->exec.applies && shm_mode_role_of(e->tx.mode) != SHM_FOLLOWS &&
+    return !e->tx.bare && !e->exec.applies && shm_mode_role_of(e->tx.mode) != SHM_ROLE_REPLICA &&
         !restoring_is_marked(e->control) && !moving_is_on(e->control);
 }
 

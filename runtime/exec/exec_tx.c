@@ -14,7 +14,7 @@
 static bool
 has_other_role(const struct engine *e)
 {
-    return shm_mode_role_of(e->tx.mode) != (e->exec.follows ? SHM_FOLLOWS : SHM_LEADS);
+    return shm_mode_role_of(e->tx.mode) != (e->exec.follows ? SHM_ROLE_REPLICA : SHM_ROLE_PRIMARY);
 }
 
 bool

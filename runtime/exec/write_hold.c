@@ -148,7 +148,7 @@ exec_rests(const struct engine *e)
 bool
 exec_keeps_all(const struct engine *e)
 {
-    return __builtin_expect(shm_mode_role(e->region) == SHM_FOLLOWS, 0) || exec_rests(e);
+    return __builtin_expect(shm_mode_role(e->region) == SHM_ROLE_REPLICA, 0) || exec_rests(e);
 }
 
 bool

@@ -126,7 +126,7 @@ static bool
 library_adopt(struct cmd *c)
 {
     struct acl_sh *a = acl_shared(c->engine->control);
-    return shm_mode_role_of(c->tx->mode) == SHM_FOLLOWS &&
+    return shm_mode_role_of(c->tx->mode) == SHM_ROLE_REPLICA &&
         shm_tx_set64(c->tx, &a->loaded, ACL_LOADED_COUNTS) && users_library_take_loaded(c) &&
         a->version != 0;
 }
@@ -135,7 +135,7 @@ library_adopt(struct cmd *c)
 static bool
 library_may_write(const struct cmd *c)
 {
-    return shm_mode_role_of(c->tx->mode) == SHM_LEADS && !exec_keeps_all(c->engine);
+    return shm_mode_role_of(c->tx->mode) == SHM_ROLE_PRIMARY && !exec_keeps_all(c->engine);
 }
 
 static bool
@@ -206,7 +206,7 @@ users_library_turn(struct engine *e, uint32_t patience_us)
             e->exec.changes++;
     } else if (read_word(&a->loaded) != ACL_LOADED_IGNORED) {
         library_run(e, users_library_take_loaded, patience_us);
-    } else if (shm_mode_role(e->region) == SHM_FOLLOWS) {
+    } else if (shm_mode_role(e->region) == SHM_ROLE_REPLICA) {
         /* A new primary sends its list, for a replica may have one that nobody has confirmed. */
         *(volatile uint64_t *)&a->sent = 0;
         if (is_stored && !is_listed)

@@ -51,7 +51,8 @@ extents_leaving(const struct shm_region *r, uint64_t free_spans)
 uint64_t
 borrow_needed_extents(const struct shm_region *r)
 {
-    const enum shm_rank rank = shm_mode_role(r) == SHM_FOLLOWS ? SHM_RANK_BORROWER : SHM_RANK_INDEX;
+    const enum shm_rank rank = shm_mode_role(r) == SHM_ROLE_REPLICA ? SHM_RANK_BORROWER
+                                                                    : SHM_RANK_INDEX;
     return extents_leaving(r, shm_headroom_floor(r, rank));
 }
 

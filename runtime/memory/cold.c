@@ -63,7 +63,7 @@ cold_is_cache(const struct engine *e, unsigned db)
 {
     const struct database_limit *own = database_limit_of(&e->exec.limits, db);
     const unsigned policy = own ? own->policy : (unsigned)config_number(e, PARAM_MAXMEMORY_POLICY);
-    return evict_rule_takes_any_key(policy) && shm_mode_role(e->region) != SHM_FOLLOWS;
+    return evict_rule_takes_any_key(policy) && shm_mode_role(e->region) != SHM_ROLE_REPLICA;
 }
 
 unsigned

@@ -44,7 +44,7 @@ add_ping(struct shm_tx *tx, struct resp_arg dictionary)
 {
     if (!shm_tx_logging(tx))
         return true;
-    const bool is_replica = shm_mode_role(tx->region) == SHM_FOLLOWS;
+    const bool is_replica = shm_mode_role(tx->region) == SHM_ROLE_REPLICA;
     struct buf word = {0};
     buf_append_str(&word, PREFIX);
     buf_append(&word, dictionary.data, dictionary.len);

@@ -190,7 +190,7 @@ sweep_shard(struct engine *e, struct expire_sweep *sweep)
         .r = e->region,
         .now = clock_wall_ms(),
         .min_expiry = SHM_NEVER,
-        .own = shm_mode_role(e->region) == SHM_FOLLOWS,
+        .own = shm_mode_role(e->region) == SHM_ROLE_REPLICA,
         .keys_only = sweep->starved};
     events_look(e);
     bool goes_on = fill_batch(e, sweep, &b);

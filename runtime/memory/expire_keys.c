@@ -220,7 +220,8 @@ static bool
 find_large(struct cmd *c, const struct expire_sweep *sweep, uint64_t position, struct key_ref *ref)
 {
     struct engine *e = c->engine;
-    return shm_mode_role(e->region) != SHM_FOLLOWS && !exec_cluster_is_elsewhere(e, position) &&
+    return shm_mode_role(e->region) != SHM_ROLE_REPLICA &&
+        !exec_cluster_is_elsewhere(e, position) &&
         keyspace_find(
             c, sweep->fields.db, buf_head(&sweep->fields.key), sweep->fields.key.len, true, ref) &&
         (ref->place.entry->flags & SHM_ENTRY_MEMBER_TTL);
@@ -263,7 +264,7 @@ expire_keys_delete(struct engine *e, struct expire_sweep *sweep, const struct ex
         return false;
     const char *name = f->names.data;
     bool own = shm_mode_role(e->region) ==
-        SHM_FOLLOWS; /* the role may have changed since they were noted */
+        SHM_ROLE_REPLICA; /* the role may have changed since they were noted */
     for (unsigned i = 0; i < f->n && e->tx.want == SHM_WANT_NOTHING; name += f->len[i++]) {
         struct key_ref ref;
         if ((!own || has_local_expiry(&c, db, name, f->len[i])) &&

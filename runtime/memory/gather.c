@@ -26,7 +26,7 @@ struct compact_step {
 static bool
 take_step_budget(struct compact_step *s)
 {
-    return s->looks-- > 0 && shm_move_may_go_on(s->move);
+    return s->looks-- > 0 && shm_move_may_continue(s->move);
 }
 
 /* ---- entries ---- */
@@ -37,7 +37,7 @@ compact_chain(struct compact_step *s, char *chain)
     void *ref = chain + offsetof(struct hash_chain_sh, head);
     shm_off old;
     memcpy(&old, ref, sizeof old);
-    while (old && shm_move_may_go_on(s->move)) {
+    while (old && shm_move_may_continue(s->move)) {
         const shm_off now = shm_move_block(s->move, ref);
         struct hash_block_sh *block = shm_at(s->region, now);
         char *back = block->next
@@ -106,7 +106,7 @@ compact_ordered(
         uint64_t *ref = &leaf->word[2 * i + 1];
         const struct shm_entry_sh *member = shm_at(s->region, *ref);
         struct shm_place p;
-        if (!shm_move_may_go_on(s->move) || !shm_move_wants_entry(s->move, *ref))
+        if (!shm_move_may_continue(s->move) || !shm_move_wants_entry(s->move, *ref))
             continue;
         const bool found = shm_table_find_entry(
             members, members->position_of(s->region, member), member, &p);
@@ -124,7 +124,7 @@ compact_part(struct compact_step *s, struct type_root_sh *root, unsigned part, u
     const struct shm_tree members = shm_tree_of_fields(s->region, s->move->shard, &root->members);
     if (part == 0) {
         shm_move_index(s->move, &members, *place);
-        if (!shm_move_may_go_on(s->move))
+        if (!shm_move_may_continue(s->move))
             return true;
         return type_root_sequence_count(s->large) > 0
             ? shm_table_walk(&members, place, skip_segment, NULL)
@@ -154,7 +154,7 @@ compact_large(struct compact_step *s, struct gather_cursor *at)
         if (!take_step_budget(s))
             return false;
         const bool more = compact_part(s, root, at->part, &place);
-        if (!shm_move_may_go_on(s->move))
+        if (!shm_move_may_continue(s->move))
             return false;
         at->place = more ? place : 0;
         at->part += !more;
@@ -206,7 +206,7 @@ compact_segment(
     if (long_read_any(s->gather->engine))
         return false;
     const unsigned n = list_entries(s->region, segment, entries);
-    for (unsigned i = 0; i < n && shm_move_may_go_on(s->move); i++) {
+    for (unsigned i = 0; i < n && shm_move_may_continue(s->move); i++) {
         struct shm_entry_sh *entry = shm_at(s->region, entries[i]);
         struct shm_place p = {.entry = entry};
         if (type_body(entry) == TYPE_BODY_ROOT)
@@ -239,7 +239,7 @@ compact_keys(struct compact_step *s, const struct shm_tree *keys, struct gather_
             shm_table_behind(keys, segment, segment->buckets - 1u, &next);
         else
             shm_table_scan(keys, &next, compact_key, s);
-        if (!shm_move_may_go_on(s->move))
+        if (!shm_move_may_continue(s->move))
             return false;
         if (s->large) {
             if (s->large_position != at->key)
@@ -272,7 +272,7 @@ compact_locked(struct gather *g)
         return;
     }
     shm_move_begin(&g->move);
-    while (g->at.db < r->databases && shm_move_may_go_on(&g->move)) {
+    while (g->at.db < r->databases && shm_move_may_continue(&g->move)) {
         const struct shm_tree keys = shm_tree_of_db(r, g->move.shard, g->at.db);
         g->incomplete |= keys.sh->keep != 0;
         if (keys.sh->root) {

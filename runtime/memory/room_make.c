@@ -120,7 +120,7 @@ begin_walk(struct room_maker *m, struct engine *e, uint64_t part)
     uint64_t *pinned = &m->pinned[m->shard];
     /* A primary that packed as tightly as it can would hold more than its replica. */
     gather_open(&m->walk, e, m->shard,
-        shm_mode_role(e->region) == SHM_FOLLOWS && room_wanted(e->control) > 0);
+        shm_mode_role(e->region) == SHM_ROLE_REPLICA && room_wanted(e->control) > 0);
     if (*pinned > plan->sources)
         *pinned = plan->sources;
     if (plan->sources - *pinned <= plan->shard_spans / part) {

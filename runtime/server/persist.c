@@ -114,7 +114,7 @@ persist_look(struct engine *e)
     x->gated = loading_answer(e) != LOADING_GO_ON;
     x->saves_fail = refuse & PERSIST_REFUSE_RDB;
     x->writes_wait = refuse & PERSIST_REFUSE_ENDING;
-    x->follows = shm_mode_role(e->region) == SHM_FOLLOWS;
+    x->follows = shm_mode_role(e->region) == SHM_ROLE_REPLICA;
     bool alone = atomic_load_explicit(&e->control->alone, memory_order_relaxed) != 0;
     /* clients that read from a node that the map calls a replica accept stale data */
     bool reads = e->cluster && (x->map_reads || config_yes(e, PARAM_CLUSTER_ALLOW_READS_WHEN_DOWN));
@@ -179,7 +179,7 @@ persist_waited(struct cmd *c, uint64_t led)
 {
     struct session *s = c->session;
     const struct engine *e = c->engine;
-    if (led == 0 || (e->exec.led == led && shm_mode_role(e->region) == SHM_LEADS))
+    if (led == 0 || (e->exec.led == led && shm_mode_role(e->region) == SHM_ROLE_PRIMARY))
         return;
     s->flags |= SESSION_CLOSE_NOW;
     s->end = SESSION_END_TOLD;

@@ -62,7 +62,7 @@ shm_headroom_floor(const struct shm_region *r, enum shm_rank rank)
     const uint64_t reserve = shm_span_reserve(r), headroom = shm_headroom_spans(r);
     if (rank == SHM_RANK_BORROWER)
         return reserve + headroom / 2;
-    if (rank == SHM_RANK_INDEX && shm_mode_role(r) != SHM_FOLLOWS)
+    if (rank == SHM_RANK_INDEX && shm_mode_role(r) != SHM_ROLE_REPLICA)
         return reserve + headroom / 4;
     /* A snapshot begins with a span for each shard. Meanwhile key indexes may take a few. */
     return MAX(reserve / 2, MIN(r->nshards + r->nshards / 8, reserve));

@@ -213,7 +213,7 @@ checked_meta(const struct shm_move *m, const struct shm_move_span *s)
 }
 
 bool
-shm_move_may_go_on(const struct shm_move *m)
+shm_move_may_continue(const struct shm_move *m)
 {
     return m->budget > 0 && m->tx->want == SHM_WANT_NOTHING;
 }
@@ -224,7 +224,7 @@ shm_move_begin(struct shm_move *m)
     xassert(m->tx->active && shm_tx_holds(m->tx, m->shard));
     m->budget = BUDGET_BYTES;
     for (struct shm_move_class *c = m->classes; c <= m->classes + SHM_CLASS_MIXED; c++) {
-        while (c->end > c->source && m->spans[c->end - 1].used == 0 && shm_move_may_go_on(m)) {
+        while (c->end > c->source && m->spans[c->end - 1].used == 0 && shm_move_may_continue(m)) {
             const struct shm_move_span *s = &m->spans[--c->end];
             const struct shm_span_meta_sh *meta = checked_meta(m, s);
             flip_source(m, s->span);
@@ -335,7 +335,7 @@ relocate_block(struct shm_move *m, shm_off block)
     const uint64_t span = shm_span_of(r, block);
     const unsigned class = r->span_metas[span].class;
     shm_off to = 0;
-    if (!shm_move_may_go_on(m))
+    if (!shm_move_may_continue(m))
         return block;
     if (is_source(m, span))
         to = alloc_in_target(m, block);
@@ -373,7 +373,7 @@ shm_move_entry(struct shm_move *m, struct shm_place *p, size_t bytes)
 {
     const shm_off entry = shm_off_of(m->tx->region, p->entry);
     const uint64_t span = shm_span_of(m->tx->region, entry);
-    if (!shm_move_wants_entry(m, entry) || !shm_move_may_go_on(m))
+    if (!shm_move_wants_entry(m, entry) || !shm_move_may_continue(m))
         return;
     const shm_off to = is_source(m, span)
         ? alloc_in_target(m, entry)
@@ -392,7 +392,7 @@ move_children(struct shm_move *m, struct shm_index_sh *x)
 {
     const unsigned n = shm_index_room(m->tx->region, x);
     xassert(x->magic == SHM_INDEX_MAGIC);
-    for (unsigned i = 0; i < n && shm_move_may_go_on(m); i++)
+    for (unsigned i = 0; i < n && shm_move_may_continue(m); i++)
         shm_move_block(m, &x->child[i]);
     return n;
 }

@@ -54,7 +54,7 @@ void shm_move_close(struct shm_move *m);
 void shm_move_begin(struct shm_move *m);
 /* False: the budget is spent, or tx->want is set. The last calls may have left blocks behind, so the
  * next transaction repeats them. */
-bool shm_move_may_go_on(const struct shm_move *m);
+bool shm_move_may_continue(const struct shm_move *m);
 
 /* Moves a block, if it lies in a source, to one of the same size. `ref` is its offset, of class T
  * and any alignment, and is updated. Returns where the block is now. */

@@ -235,7 +235,7 @@ shm_seq_find_word(const struct shm_seq *s, uint64_t key, struct shm_path *p)
 }
 
 int
-shm_seq_behind_all(const struct shm_seq *s, const struct shm_leaf_sh *leaf, const void *sought)
+shm_seq_after_all(const struct shm_seq *s, const struct shm_leaf_sh *leaf, const void *sought)
 {
     (void)s, (void)leaf, (void)sought;
     return -1;

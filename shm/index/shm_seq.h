@@ -132,7 +132,7 @@ unsigned shm_seq_at(const struct shm_seq *s, uint64_t index, struct shm_path *p)
  * after. */
 typedef int shm_seq_tie_fn(
     const struct shm_seq *s, const struct shm_leaf_sh *leaf, const void *sought);
-shm_seq_tie_fn shm_seq_behind_all; /* selects the last leaf whose key is not above the sought one */
+shm_seq_tie_fn shm_seq_after_all; /* selects the last leaf whose key is not above the sought one */
 /* Finds the leaf that has, or would have, an element with this key (s->words words). `tie` decides
  * among elements with the same key. Without it, this finds the leaf in which the smaller keys end,
  * so the first element with the key is in that leaf, or is the next one's first. False: the

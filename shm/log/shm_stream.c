@@ -234,7 +234,8 @@ shm_stream_begin(struct shm_stream_sh *sh, uint64_t at, uint64_t mark)
 }
 
 void
-shm_stream_take(struct shm_stream *s, struct shm_region *r, struct shm_stream_sh *sh, unsigned slot)
+shm_stream_take_over(
+    struct shm_stream *s, struct shm_region *r, struct shm_stream_sh *sh, unsigned slot)
 {
     uint64_t committed = atomic_load(&r->header->committed_extents) * SHM_SPANS_PER_EXTENT;
     uint64_t first = atomic_load(&sh->first), end = shm_stream_place(sh).end;
@@ -272,7 +273,7 @@ shm_stream_append(struct shm_stream *s, const char *bytes, size_t n)
 }
 
 void
-shm_stream_show(struct shm_stream *s, uint64_t mark)
+shm_stream_publish(struct shm_stream *s, uint64_t mark)
 {
     SHM_POINT();
     publish_end(s->sh, s->at, mark);

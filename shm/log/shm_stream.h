@@ -8,17 +8,17 @@
  * The spans belong to the stream alone (SHM_STREAM_OWNER): writers of data never wait for them, and
  * if memory is short the stream drops its oldest bytes.
  *
- *     shm_stream_take      a new writer cleans up after a dead one
+ *     shm_stream_take_over      a new writer cleans up after a dead one
  *     shm_stream_append    adds bytes, which nobody sees yet
- *     shm_stream_show      shows them, and in the same store the writer's mark: how far it has
+ *     shm_stream_publish      shows them, and in the same store the writer's mark: how far it has
  *                          turned its own input into bytes
  *     shm_stream_trim      drops the bytes before a position
  *     shm_stream_read      copies the bytes at a position
  *
  * Process: one writer; any readers. Locks: none. Crash: bytes count when they are shown; spans that
  * a dead writer had claimed are swept with its slot, and those that no table names by
- * shm_stream_take. Fails: if no span is available, the stream becomes empty, and begins again after
- * the bytes that it lacks.
+ * shm_stream_take_over. Fails: if no span is available, the stream becomes empty, and begins again
+ * after the bytes that it lacks.
  */
 #ifndef KVSTASH_SHM_SHM_STREAM_H
 #define KVSTASH_SHM_SHM_STREAM_H
@@ -49,12 +49,12 @@ struct shm_stream {
 /* Begins a stream whose first byte has this number. It has no writer yet, and needs no memory. */
 void shm_stream_begin(struct shm_stream_sh *sh, uint64_t at, uint64_t mark);
 /* Makes the process of this slot the only writer. The table must have memory. */
-void shm_stream_take(
+void shm_stream_take_over(
     struct shm_stream *s, struct shm_region *r, struct shm_stream_sh *sh, unsigned slot);
 /* False: no span was available, not even that of the oldest bytes. Then the stream keeps nothing,
  * and continues after these bytes. */
 bool shm_stream_append(struct shm_stream *s, const char *bytes, size_t n);
-void shm_stream_show(struct shm_stream *s, uint64_t mark);
+void shm_stream_publish(struct shm_stream *s, uint64_t mark);
 /* Frees the whole spans before this position. */
 void shm_stream_trim(struct shm_stream *s, uint64_t from);
 /* Drops all bytes; the next one has this number. */

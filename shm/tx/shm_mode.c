@@ -5,10 +5,10 @@
 #include "shm/tx/shm_lock.h"
 
 void
-shm_mode_follow_first(const struct shm_region *r)
+shm_mode_start_as_replica(const struct shm_region *r)
 {
     atomic_fetch_and(&r->header->mode, ~SHM_MODE_ROLE_MASK);
-    atomic_fetch_or(&r->header->mode, (uint64_t)SHM_FOLLOWS << SHM_MODE_ROLE_SHIFT);
+    atomic_fetch_or(&r->header->mode, (uint64_t)SHM_ROLE_REPLICA << SHM_MODE_ROLE_SHIFT);
 }
 
 void

@@ -12,7 +12,7 @@
 #define SHM_MODE_ROLE_SHIFT 24
 #define SHM_MODE_ROLE_MASK (0xFFull << SHM_MODE_ROLE_SHIFT)
 
-enum shm_role { SHM_LEADS = 0, SHM_FOLLOWS = 1 };
+enum shm_role { SHM_ROLE_PRIMARY = 0, SHM_ROLE_REPLICA = 1 };
 
 /* The role that a mode word names, and the present role. */
 static inline enum shm_role
@@ -27,7 +27,7 @@ shm_mode_role(const struct shm_region *r)
 }
 
 /* Starts the server as a replica. The master calls it before there are other processes. */
-void shm_mode_follow_first(const struct shm_region *r);
+void shm_mode_start_as_replica(const struct shm_region *r);
 /* Changes the role. When this returns, no transaction that began in another role can commit. The
  * caller holds no lock; `slot` is its own. */
 void shm_mode_set_role(struct shm_region *r, unsigned slot, enum shm_role role);

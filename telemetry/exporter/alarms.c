@@ -155,7 +155,7 @@ add_failed_save_alarm(json_t *all, const struct engine *e, const struct verdict 
 }
 
 json_t *
-alarms_tell(struct engine *e, const struct verdict *v)
+alarms_collect(struct engine *e, const struct verdict *v)
 {
     struct metrics r = {.engine = e};
     json_t *all = json_array();

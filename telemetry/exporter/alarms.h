@@ -13,6 +13,6 @@
 
 /* A list of sentences, the worst first; mostly empty. It begins with the verdict's advice. The
  * caller owns it; NULL: no memory. */
-json_t *alarms_tell(struct engine *e, const struct verdict *v);
+json_t *alarms_collect(struct engine *e, const struct verdict *v);
 
 #endif

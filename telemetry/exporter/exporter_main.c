@@ -4,7 +4,7 @@
  * The loop waits for the site's descriptors and for the master's orders. In between it collects the
  * samples that the page at / shows of the last minutes.
  *
- * Process: exporter, one, if there is a prometheus-listen. Locks: those of pages.h and big.h.
+ * Process: exporter, one, if there is a prometheus-listen. Locks: those of pages.h and big_keys.h.
  * Crash: the listening socket is the master's, so new requests wait for the successor.
  * Fails: without memory for the HTTP server it exits, and the master tries again.
  */
@@ -26,10 +26,10 @@
 static unsigned
 collect_samples(struct exporter *x)
 {
-    unsigned history_ms = history_look(&x->noted.history, &x->engine);
-    unsigned big_ms = big_step(&x->noted.big, &x->engine);
-    hot_look(&x->noted.hot, &x->engine);
-    large_step(&x->noted.large, &x->engine);
+    unsigned history_ms = history_sample(&x->noted.history, &x->engine);
+    unsigned big_ms = big_keys_step(&x->noted.big, &x->engine);
+    hot_ranking_update(&x->noted.hot, &x->engine);
+    large_clients_step(&x->noted.large, &x->engine);
     return history_ms < big_ms ? history_ms : big_ms;
 }
 
@@ -40,7 +40,7 @@ exporter_turn(struct exporter *x, const struct heritage *h)
     struct shm_slot_sh *slot = &h->region->slots[x->engine.slot];
     unsigned sleep_ms = collect_samples(x);
     int fd[2];
-    health_look(&x->engine);
+    health_note_progress(&x->engine);
     site_events(&x->site, fd);
     struct pollfd wait[] = {{.fd = fd[0], .events = POLLIN}, {.fd = fd[1], .events = POLLIN},
         {.fd = h->orders, .events = POLLIN}};

@@ -32,7 +32,7 @@ static struct {
 } seen[SHM_SLOTS_MAX];
 
 void
-health_look(const struct engine *e)
+health_note_progress(const struct engine *e)
 {
     search_ready_watch(e);
     for (unsigned w = 0; w < e->control->workers; w++) {

@@ -14,7 +14,7 @@
 #include "telemetry/exporter/verdict.h"
 
 /* Notes which workers and indexers make progress with long work. Call it several times a second. */
-void health_look(const struct engine *e);
+void health_note_progress(const struct engine *e);
 /* False: no worker has shown life for so long that only a restart would help. Appends why, a line
  * for each reason, or "ok". */
 bool health_is_live(const struct engine *e, struct buf *why);

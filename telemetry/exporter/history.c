@@ -108,7 +108,7 @@ count_restarts(const struct engine *e)
 }
 
 unsigned
-history_look(struct history *h, struct engine *e)
+history_sample(struct history *h, struct engine *e)
 {
     int64_t now = clock_ns();
     if (!h->begun_ms)
@@ -148,7 +148,7 @@ wait_sentences(void)
 }
 
 json_t *
-history_tell(const struct history *h, uint64_t from)
+history_json(const struct history *h, uint64_t from)
 {
     json_t *names = json_array(), *samples = json_array();
     uint64_t oldest = h->samples > HISTORY_SECONDS ? h->samples - HISTORY_SECONDS : 0;

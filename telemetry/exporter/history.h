@@ -25,9 +25,9 @@ struct history {
 };
 
 /* Takes a sample, if it is time. Returns ms until it will be. */
-unsigned history_look(struct history *h, struct engine *e);
+unsigned history_sample(struct history *h, struct engine *e);
 /* {"begun": MS, "names": [...], "next": N, "samples": [[...], ...]}: those from number `from` on. An answer
  * from 0 on also has "waits": {NAME: SENTENCE, ...}. NULL: no memory. */
-json_t *history_tell(const struct history *h, uint64_t from);
+json_t *history_json(const struct history *h, uint64_t from);
 
 #endif

@@ -77,7 +77,7 @@ page_main(struct site *s, struct MHD_Connection *c, const struct page *p, const 
     const char *at = memmem(p->text, (size_t)(p->end - p->text), list, strlen(list));
     struct verdict v;
     health_judge(&x->engine, &v);
-    json_t *alarms = alarms_tell(&x->engine, &v);
+    json_t *alarms = alarms_collect(&x->engine, &v);
     verdict_destroy(&v);
     (void)c;
     (void)type;

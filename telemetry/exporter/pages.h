@@ -11,7 +11,7 @@
 
 struct exporter {
     struct engine engine;
-    struct noted noted;
+    struct status_samples noted;
     struct site site;
 };
 

@@ -80,9 +80,9 @@ prefix_json(const struct prefix *x, json_t *name)
 }
 
 json_t *
-prefixes_tell(const struct prefixes *p)
+prefixes_json(const struct prefixes *p)
 {
-    const struct prefix *top[PREFIXES_TOLD];
+    const struct prefix *top[PREFIXES_SHOWN];
     struct prefix rest = p->others;
     unsigned n = 0;
     json_t *all = json_array();
@@ -91,11 +91,11 @@ prefixes_tell(const struct prefixes *p)
         rest.keys += x->keys;
         rest.bytes += x->bytes;
         for (; i > 0 && top[i - 1]->bytes < x->bytes; i--)
-            if (i < PREFIXES_TOLD)
+            if (i < PREFIXES_SHOWN)
                 top[i] = top[i - 1];
-        if (x->keys > 0 && i < PREFIXES_TOLD) {
+        if (x->keys > 0 && i < PREFIXES_SHOWN) {
             top[i] = x;
-            n += n < PREFIXES_TOLD;
+            n += n < PREFIXES_SHOWN;
         }
     }
     for (unsigned i = 0; i < n; i++) {

@@ -16,7 +16,7 @@
 
 #define PREFIX_MAX 48u
 #define PREFIXES 1024u /* places; three quarters are used at most */
-#define PREFIXES_TOLD 10u
+#define PREFIXES_SHOWN 10u
 
 struct prefix {
     uint64_t keys, bytes; /* keys = 0: the place is free */
@@ -33,6 +33,6 @@ struct prefixes {
 /* Adds a key, of which name has up to PREFIX_MAX bytes, and the memory that it takes. */
 void prefixes_add(struct prefixes *p, const char *name, size_t len, uint64_t bytes);
 /* [{"prefix", "keys", "bytes"}], the largest first; a prefix of null: all others. NULL: no memory. */
-json_t *prefixes_tell(const struct prefixes *p);
+json_t *prefixes_json(const struct prefixes *p);
 
 #endif

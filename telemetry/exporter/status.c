@@ -29,7 +29,7 @@
 #include "shm/index/shm_search.h"
 #include "shm/shm_proc.h"
 
-#define SLOW_TOLD 10u
+#define SLOW_SHOWN 10u
 #define SLOW_ARGS 8u
 #define DIGITS 5 /* of fractions */
 
@@ -74,7 +74,7 @@ server_json(const struct engine *e, const struct verdict *v)
 /* Without database-limit their bytes are those of the last whole walk over the keys: 0 before that
  * has seen any. */
 static json_t *
-databases_json(struct engine *e, const struct big *big)
+databases_json(struct engine *e, const struct big_keys *big)
 {
     json_t *all = json_array();
     for (unsigned db = 0; db < e->region->databases; db++) {
@@ -312,7 +312,7 @@ slowlog_json(struct engine *e)
     for (size_t i = 0; copy && i < n; i++) {
         struct slowlog_entry entry;
         memcpy(&entry, at, sizeof entry);
-        if (n - i <= SLOW_TOLD)
+        if (n - i <= SLOW_SHOWN)
             json_array_insert_new(all, 0, slow_entry_json(at));
         at += entry.bytes;
     }
@@ -341,18 +341,19 @@ fallbacks_json(void)
 /* ---- all ------------------------------------------------------------------------------------- */
 
 void
-status_write(struct buf *out, struct engine *e, struct noted *n, uint64_t from, bool clients)
+status_write(
+    struct buf *out, struct engine *e, struct status_samples *n, uint64_t from, bool clients)
 {
     struct verdict v;
     health_judge(e, &v);
     json_t *all = json_pack(
         "{s:o, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "server",
-        server_json(e, &v), "refuses", v.effect > EFFECT_UNREADY, "alarms", alarms_tell(e, &v),
-        "history", history_tell(&n->history, from), "commands", commands_json(e), "databases",
-        databases_json(e, &n->big), "errors", errors_json(e), "hot", hot_tell(&n->hot), "big",
-        big_tell(&n->big), "slow", slowlog_json(e), "processes", processes_json(e), "disk",
-        disk_json(e), "links", links_json(e), "clients",
-        clients ? large_tell(&n->large) : json_null());
+        server_json(e, &v), "refuses", v.effect > EFFECT_UNREADY, "alarms", alarms_collect(e, &v),
+        "history", history_json(&n->history, from), "commands", commands_json(e), "databases",
+        databases_json(e, &n->big), "errors", errors_json(e), "hot", hot_ranking_json(&n->hot),
+        "big", big_keys_json(&n->big), "slow", slowlog_json(e), "processes", processes_json(e),
+        "disk", disk_json(e), "links", links_json(e), "clients",
+        clients ? large_clients_json(&n->large) : json_null());
     json_object_set_new(all, "indexes", indexes_json(e));
     json_object_set_new(all, "compression", compression_json(e));
     json_object_set_new(all, "budget", budget_json(e));

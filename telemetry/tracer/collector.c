@@ -31,7 +31,7 @@ struct collector {
     CURL *one;
     struct curl_slist *headers;
     char url[URL_MAX], error[CURL_ERROR_SIZE];
-    char told_headers[TEXT_MAX]; /* as collector_aim had them last */
+    char told_headers[TEXT_MAX]; /* as collector_set_endpoint had them last */
     int64_t timeout_ms;
     const char *message; /* NULL: free */
     size_t len;
@@ -159,7 +159,8 @@ add_pair(struct collector *c, const char *pair, size_t n)
 }
 
 void
-collector_aim(struct collector *c, const char *endpoint, const char *headers, int64_t timeout_ms)
+collector_set_endpoint(
+    struct collector *c, const char *endpoint, const char *headers, int64_t timeout_ms)
 {
     char url[URL_MAX];
     size_t n = strlen(endpoint);

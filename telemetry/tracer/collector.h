@@ -27,7 +27,7 @@ void collector_close(struct collector *c);
 /* Sets the destination: the endpoint's address without its path v1/traces; headers as "name=value,
  * name = value" with percent encoding, as the specification of OpenTelemetry's environment has
  * them. If any of it is new, the current message is sent again, without a pause. */
-void collector_aim(
+void collector_set_endpoint(
     struct collector *c, const char *endpoint, const char *headers, int64_t timeout_ms);
 
 /* May the caller send the next message? */

@@ -60,7 +60,7 @@ read_parameters(struct tracer *t)
     config_read_text(&t->engine, PARAM_OTEL_EXPORTER_OTLP_ENDPOINT, endpoint);
     config_read_text(&t->engine, PARAM_OTEL_EXPORTER_OTLP_HEADERS, headers);
     config_read_text(&t->engine, PARAM_OTEL_TRACES_SAMPLER_ARG, chance);
-    collector_aim(t->collector, endpoint, headers,
+    collector_set_endpoint(t->collector, endpoint, headers,
         config_number(&t->engine, PARAM_OTEL_EXPORTER_OTLP_TIMEOUT));
     t->chance = (uint64_t)(strtod(chance, NULL) * (double)ALWAYS);
 }

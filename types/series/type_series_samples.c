@@ -24,7 +24,7 @@ series_leaf_find(const struct series *s, int64_t time, struct shm_path *p)
 {
     uint64_t key = (uint64_t)time;
     xassert(time >= 0);
-    return shm_seq_find(&s->frames, &key, shm_seq_behind_all, NULL, p);
+    return shm_seq_find(&s->frames, &key, shm_seq_after_all, NULL, p);
 }
 
 static struct summary

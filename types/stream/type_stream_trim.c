@@ -58,7 +58,7 @@ type_stream_delete(struct type_stream *s, struct rdb_id id)
     struct shm_path p;
     if (!type_stream_has(s, id))
         return 0;
-    shm_seq_find(&s->entries, &id.ms, shm_seq_behind_all, NULL, &p);
+    shm_seq_find(&s->entries, &id.ms, shm_seq_after_all, NULL, &p);
     if (type_stream_live(type_stream_leaf(&p)) == 1 ? !drop_node(s, &p)
                                                     : mark(s, &p, id, id, 1) < 0)
         return -1;

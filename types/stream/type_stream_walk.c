@@ -59,7 +59,7 @@ type_stream_walk_begin(struct type_stream_walk *w, const struct type_stream *s, 
     const struct rdb_id *begin = reverse ? &to : &from;
     *w = (struct type_stream_walk){.stream = s, .from = from, .to = to, .reverse = reverse};
     if (type_stream_id_compare(from, to) <= 0 &&
-        shm_seq_find(&s->entries, &begin->ms, shm_seq_behind_all, NULL, &w->path))
+        shm_seq_find(&s->entries, &begin->ms, shm_seq_after_all, NULL, &w->path))
         open_node(w);
 }
 
@@ -99,7 +99,7 @@ type_stream_has(const struct type_stream *s, struct rdb_id id)
 {
     struct type_stream_walk w;
     struct shm_path p;
-    if (!shm_seq_find(&s->entries, &id.ms, shm_seq_behind_all, NULL, &p))
+    if (!shm_seq_find(&s->entries, &id.ms, shm_seq_after_all, NULL, &p))
         return false;
     if (type_stream_is_large(type_stream_leaf(&p)))
         return type_stream_id_compare(type_stream_leaf(&p)->id, id) == 0;

@@ -1,7 +1,7 @@
 /* users_file.h - with acl-replicate, saves the current ACL users in kvstash.users.
  *
- * The master starts with that file (master/settings/filed_users.h), so users count while the data
- * load, and stay when a backup replaces the data. Without the setting the file gets the ending
+ * The master starts with that file (master/settings/replicated_users.h), so users count while the
+ * data load, and stay when a backup replaces the data. Without the setting the file gets the ending
  * ".old", so that deleted users do not come back when somebody turns the setting on again. When
  * another list replaces the whole one, the former users get that name too; turning the setting off
  * moves them on to ".older".

@@ -182,7 +182,7 @@ def deadly_filter():
 
 def main():
     table = read_table()
-    del table["PROCESSES"]  # it prevents an upgrade, so test_headcount.py has its case
+    del table["PROCESSES"]  # it prevents an upgrade, so test_worker_count.py has its case
     assert set(table) == set(CASES), set(table) ^ set(CASES)
     with tempfile.TemporaryDirectory() as folder:
         next_program = os.path.join(folder, "next")

@@ -33,7 +33,7 @@ Test(role, what_was_let_through_before_changes_nothing)
     rig_do(&k, "SET a 1", NULL);
     uint64_t digest = rig_digest(&k);
     exec_ahead_begin(&k.engine);
-    shm_mode_set_role(&k.region, RIG_OWN, SHM_FOLLOWS);
+    shm_mode_set_role(&k.region, RIG_OWN, SHM_ROLE_REPLICA);
     for (size_t i = 0; i < sizeof writes / sizeof writes[0]; i++) {
         if (strcmp(writes[i], "EXEC") == 0) {
             cr_assert_eq(run_late("MULTI", &reply), EXEC_DONE);

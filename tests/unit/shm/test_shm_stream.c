@@ -29,7 +29,7 @@ append(struct shm_stream *s, size_t n)
     for (size_t i = 0; i < n; i++)
         piece[i] = byte_at(at + i);
     bool ok = shm_stream_append(s, piece, n);
-    shm_stream_show(s, at + n + 1);
+    shm_stream_publish(s, at + n + 1);
     return ok;
 }
 
@@ -80,7 +80,7 @@ Test(stream, keeps_what_was_appended_and_not_trimmed)
     struct shm_stream_sh *sh = shared();
     struct rand random = {{7, 8}};
     fixture_open(&f, 24);
-    shm_stream_take(&s, &f.region, sh, 0);
+    shm_stream_take_over(&s, &f.region, sh, 0);
     for (int i = 0; i < 500; i++) {
         cr_assert(append(&s, 1 + rand_below(&random, i % 10 ? 3000 : PIECE_MAX)));
         if (i % 7 == 0)
@@ -100,7 +100,7 @@ Test(stream, gives_up_its_oldest_bytes_where_memory_is_short)
     struct shm_stream s;
     struct shm_stream_sh *sh = shared();
     fixture_open(&f, 2);
-    shm_stream_take(&s, &f.region, sh, 0);
+    shm_stream_take_over(&s, &f.region, sh, 0);
     for (int i = 0; i < 100; i++)
         cr_assert(append(&s, PIECE_MAX));
     cr_assert(atomic_load(&sh->first) > 0 && shm_stream_place(sh).end == 100ull * PIECE_MAX);
@@ -116,7 +116,7 @@ Test(stream, goes_on_anywhere_after_a_reset)
     struct shm_stream s;
     struct shm_stream_sh *sh = shared();
     fixture_open(&f, 24);
-    shm_stream_take(&s, &f.region, sh, 0);
+    shm_stream_take_over(&s, &f.region, sh, 0);
     append(&s, PIECE_MAX);
     shm_stream_reset(&s, 123456789012345, 123456789012346);
     check_spans(&f.region, sh);
@@ -146,20 +146,20 @@ Test(stream, keeps_spans_that_share_a_bucket)
     struct shm_stream s;
     struct shm_stream_sh *sh = shared();
     fixture_open(&f, 24);
-    shm_stream_take(&s, &f.region, sh, 0);
+    shm_stream_take_over(&s, &f.region, sh, 0);
     for (uint64_t lap = 0; lap < LAPS; lap++) {
         s.at = lap * LAP;
         cr_assert(shm_stream_append(&s, (const char *)&lap, sizeof lap));
-        shm_stream_show(&s, 0);
+        shm_stream_publish(&s, 0);
     }
     check_laps(&f.region, sh, 0);
     memset(sh->span, 0, sizeof sh->span); /* as an upgrade does */
-    shm_stream_take(&s, &f.region, sh, 0);
+    shm_stream_take_over(&s, &f.region, sh, 0);
     check_laps(&f.region, sh, 0);
     shm_stream_trim(&s, LAP);
     check_laps(&f.region, sh, 1);
     atomic_store(&sh->first, 2 * LAP); /* a writer has died while it trimmed */
-    shm_stream_take(&s, &f.region, sh, 0);
+    shm_stream_take_over(&s, &f.region, sh, 0);
     check_laps(&f.region, sh, 2);
     shm_stream_reset(&s, LAPS * LAP, 0);
     check_spans(&f.region, sh);
@@ -178,7 +178,7 @@ die_at(struct fixture *f, struct shm_stream_sh *sh, uint64_t n)
     if (pid == 0) {
         struct shm_stream s;
         shm_crash_arm(n);
-        shm_stream_take(&s, &f->region, sh, 1);
+        shm_stream_take_over(&s, &f->region, sh, 1);
         append(&s, 70000);
         shm_stream_trim(&s, shm_stream_place(sh).end - 40000);
         append(&s, 50000);
@@ -195,13 +195,13 @@ Test(stream, a_writers_death_loses_nothing_that_counted)
     struct shm_stream s;
     unsigned deaths = 0;
     fixture_open(&f, 24);
-    shm_stream_take(&s, &f.region, sh, 0);
+    shm_stream_take_over(&s, &f.region, sh, 0);
     append(&s, 90000);
     for (uint64_t n = 1; die_at(&f, sh, n); n++, deaths++) {
         cr_assert(shm_recover_slot(&f.region, 1, 0));
         shm_span_sweep(&f.region, 1);
         check(&f.region, sh);
-        shm_stream_take(&s, &f.region, sh, 0);
+        shm_stream_take_over(&s, &f.region, sh, 0);
         check(&f.region, sh);
         check_spans(&f.region, sh);
         cr_assert(append(&s, 1000));
@@ -219,7 +219,7 @@ Test(stream, goes_on_after_a_death_in_a_reset)
     struct shm_stream s;
     int status = 0;
     fixture_open(&f, 2);
-    shm_stream_take(&s, &f.region, sh, 0);
+    shm_stream_take_over(&s, &f.region, sh, 0);
     cr_assert(append(&s, 40000));
     for (uint64_t point = 1; point == 1 || WIFSIGNALED(status); point++) {
         const uint64_t end = s.at, at = end + 1000000;
@@ -230,7 +230,7 @@ Test(stream, goes_on_after_a_death_in_a_reset)
             _exit(0);
         }
         cr_assert_eq(waitpid(pid, &status, 0), pid);
-        shm_stream_take(&s, &f.region, sh, 0);
+        shm_stream_take_over(&s, &f.region, sh, 0);
         cr_assert((s.at == end || s.at == at) && atomic_load(&sh->first) == s.at);
         cr_assert(append(&s, 40000));
         check(&f.region, sh);

@@ -1,5 +1,5 @@
-/* large.c - see large.h. */
-#include "telemetry/exporter/large.h"
+/* large_clients.c - see large_clients.h. */
+#include "telemetry/exporter/large_clients.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -16,15 +16,15 @@ insert_by_memory(struct large_list *l, const struct client_sh *c)
     unsigned i = l->n;
     while (i > 0 && l->client[i - 1].memory < c->memory)
         i--;
-    if (i == LARGE_TOLD)
+    if (i == LARGE_SHOWN)
         return;
-    l->n += l->n < LARGE_TOLD;
+    l->n += l->n < LARGE_SHOWN;
     memmove(&l->client[i + 1], &l->client[i], (l->n - 1 - i) * sizeof l->client[0]);
     l->client[i] = *c;
 }
 
 void
-large_step(struct large *l, struct engine *e)
+large_clients_step(struct large_clients *l, struct engine *e)
 {
     if (!l->asked_ns || clock_ns() - l->asked_ns > LOOKED_NS)
         return;
@@ -61,7 +61,7 @@ library_of(const struct client_sh *c)
 }
 
 json_t *
-large_tell(struct large *l)
+large_clients_json(struct large_clients *l)
 {
     json_t *all = json_array();
     int64_t now_ms = clock_wall_ms();

@@ -1,11 +1,11 @@
-/* hot.h - finds the keys that clients use most now, from the workers' samples (hot_keys.h).
+/* hot_ranking.h - finds the keys that clients use most now, from the workers' samples (hot_keys.h).
  *
  * Each key's weight fades with HOT_MEMORY_S; weights over that time are requests a second.
  *
  * Process: exporter; private memory. Locks: none.
  */
-#ifndef KVSTASH_EXPORTER_HOT_H
-#define KVSTASH_EXPORTER_HOT_H
+#ifndef KVSTASH_EXPORTER_HOT_RANKING_H
+#define KVSTASH_EXPORTER_HOT_RANKING_H
 
 #include <jansson.h>
 
@@ -14,7 +14,7 @@
 
 #define HOT_MEMORY_S 15.0
 #define HOT_KEPT 512u
-#define HOT_TOLD 10u
+#define HOT_SHOWN 10u
 
 struct hot_entry {
     struct hot_key_sh key;
@@ -22,7 +22,7 @@ struct hot_entry {
     double samples; /* likewise */
 };
 
-struct hot {
+struct hot_ranking {
     int64_t begun_ns, looked_ns;
     uint64_t seen[SHM_SLOTS_MAX]; /* samples of each worker */
     unsigned entries;
@@ -30,8 +30,8 @@ struct hot {
 };
 
 /* Reads the workers' new samples. Call it several times a second, or samples are lost. */
-void hot_look(struct hot *h, const struct engine *e);
+void hot_ranking_update(struct hot_ranking *h, const struct engine *e);
 /* [{"db", "key", "rate"}], the hottest first. NULL: no memory. */
-json_t *hot_tell(struct hot *h);
+json_t *hot_ranking_json(struct hot_ranking *h);
 
 #endif

@@ -1,5 +1,5 @@
-/* errands.c - see errands.h. */
-#include "master/supervise/errands.h"
+/* worker_requests.c - see worker_requests.h. */
+#include "master/supervise/worker_requests.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -26,7 +26,7 @@
 
 /* It refuses other kinds of files, because a pipe could block the master for ever. */
 int
-errands_load(const char *path, struct buf *text)
+worker_requests_read_file(const char *path, struct buf *text)
 {
     struct stat st;
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
@@ -119,11 +119,11 @@ run_file_request(struct control_sh *control, unsigned slot, enum errand_kind kin
         error = rewrite_config(control, o, asked, &text, kind == ERRAND_REWRITE_ALL);
     else if (kind == ERRAND_SAVE_USERS)
         error = save_users(path, asked, &text);
-    else if ((error = errands_load(path, &text)) == 0) {
-        users_look(path, &text);
+    else if ((error = worker_requests_read_file(path, &text)) == 0) {
+        users_decode_file(path, &text);
         carried_users_note(&text, users_all_channels(asked));
-        if (users_doubt()[0])
-            log_warning("%s", users_doubt());
+        if (users_file_warning()[0])
+            log_warning("%s", users_file_warning());
         error = errand_put_text(slot, buf_head(&text), buf_pending(&text)) ? 0 : errno;
     }
     buf_destroy(&text);
@@ -205,7 +205,8 @@ log_file_request(enum errand_kind kind, int error, const char *path)
 }
 
 void
-errands_do(struct control_sh *control, const struct options *o, const struct settings *asked)
+worker_requests_serve(
+    struct control_sh *control, const struct options *o, const struct settings *asked)
 {
     for (unsigned slot = 0; slot < control->workers; slot++) {
         struct order_sh *order = order_of_worker(control, slot);

@@ -1,5 +1,5 @@
-/* places.c - see places.h. */
-#include "master/start/places.h"
+/* preflight.c - see preflight.h. */
+#include "master/start/preflight.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -43,7 +43,7 @@ is_local_address(const struct address *a)
 }
 
 bool
-places_check(const struct settings *s, char error[SETTINGS_ERROR_MAX])
+preflight_check(const struct settings *s, char error[SETTINGS_ERROR_MAX])
 {
     struct addresses found = {0};
     const char *log = settings_text(s, PARAM_LOGFILE);

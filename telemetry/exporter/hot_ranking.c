@@ -1,10 +1,10 @@
-/* hot.c - see hot.h.
+/* hot_ranking.c - see hot_ranking.h.
  *
  * There is room for a fixed number of keys; a new one replaces the one with the least weight. A hot
  * key comes again and again, so it stays, and a key that was seen once among thousands is not
  * reported.
  */
-#include "telemetry/exporter/hot.h"
+#include "telemetry/exporter/hot_ranking.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -31,7 +31,7 @@ is_same_key(const struct hot_key_sh *a, const struct hot_key_sh *b)
 }
 
 static void
-add_sample(struct hot *h, const struct hot_key_sh *k)
+add_sample(struct hot_ranking *h, const struct hot_key_sh *k)
 {
     struct hot_entry *lightest = h->entry;
     unsigned i = 0;
@@ -49,7 +49,7 @@ add_sample(struct hot *h, const struct hot_key_sh *k)
 }
 
 static void
-decay_weights(struct hot *h, int64_t now)
+decay_weights(struct hot_ranking *h, int64_t now)
 {
     double rest = exp(-(double)(now - h->looked_ns) / 1e9 / HOT_MEMORY_S);
     for (unsigned i = 0; i < h->entries; i++) {
@@ -60,7 +60,7 @@ decay_weights(struct hot *h, int64_t now)
 }
 
 void
-hot_look(struct hot *h, const struct engine *e)
+hot_ranking_update(struct hot_ranking *h, const struct engine *e)
 {
     int64_t now = clock_ns();
     bool first = h->begun_ns == 0;
@@ -87,13 +87,13 @@ compare_weights(const void *a, const void *b)
 }
 
 json_t *
-hot_tell(struct hot *h)
+hot_ranking_json(struct hot_ranking *h)
 {
     json_t *all = json_array();
     double age_s = (double)(h->looked_ns - h->begun_ns) / 1e9;
     double over_s = HOT_MEMORY_S * (1 - exp(-age_s / HOT_MEMORY_S));
     qsort(h->entry, h->entries, sizeof h->entry[0], compare_weights);
-    for (unsigned i = 0; i < h->entries && json_array_size(all) < HOT_TOLD; i++) {
+    for (unsigned i = 0; i < h->entries && json_array_size(all) < HOT_SHOWN; i++) {
         const struct hot_entry *x = &h->entry[i];
         bool may_be_chance = x->samples < SAMPLES_ENOUGH && x->weight > 1.5 * x->samples;
         if (may_be_chance || over_s <= 0 || x->weight < RATE_LEAST * over_s)

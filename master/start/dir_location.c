@@ -1,5 +1,5 @@
-/* home.c - see home.h. */
-#include "master/start/home.h"
+/* dir_location.c - see dir_location.h. */
+#include "master/start/dir_location.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -61,7 +61,7 @@ count_steps(const char *path)
 
 /* Records each directory along the path. */
 static void
-record_steps(struct shm_home_sh *h)
+record_steps(struct shm_dir_location_sh *h)
 {
     char path[PATH_MAX];
     uint64_t device = 0;
@@ -89,10 +89,10 @@ network_namespace(void)
 }
 
 void
-home_describe(struct shm_home_sh *h, const char *dir, unsigned port)
+dir_location_record(struct shm_dir_location_sh *h, const char *dir, unsigned port)
 {
     memset(h, 0, sizeof *h);
-    if (dir[0] != '/' || strlen(dir) >= sizeof h->dir || count_steps(dir) > SHM_HOME_STEPS)
+    if (dir[0] != '/' || strlen(dir) >= sizeof h->dir || count_steps(dir) > SHM_DIR_LOCATION_STEPS)
         return;
     snprintf(h->dir, sizeof h->dir, "%s", dir);
     gethostname(h->host, sizeof h->host - 1);
@@ -102,33 +102,35 @@ home_describe(struct shm_home_sh *h, const char *dir, unsigned port)
 }
 
 bool
-home_is_sound(const struct shm_home_sh *h)
+dir_location_is_sound(const struct shm_dir_location_sh *h)
 {
     return memchr(h->dir, '\0', sizeof h->dir) && memchr(h->host, '\0', sizeof h->host) &&
-        (!h->dir[0] || h->dir[0] == '/') && count_steps(h->dir) <= SHM_HOME_STEPS;
+        (!h->dir[0] || h->dir[0] == '/') && count_steps(h->dir) <= SHM_DIR_LOCATION_STEPS;
 }
 
-enum home_state
-home_compare(const struct shm_home_sh *then, const struct shm_home_sh *now, unsigned *step)
+enum dir_location_state
+dir_location_compare(
+    const struct shm_dir_location_sh *then, const struct shm_dir_location_sh *now, unsigned *step)
 {
     unsigned steps = count_steps(then->dir);
     if (!then->dir[0])
-        return HOME_UNSEEN;
+        return DIR_LOCATION_UNSEEN;
     for (*step = 0; *step < steps; ++*step) {
         unsigned i = *step;
         if (then->inode[i] == now->inode[i] && then->mark[i] == now->mark[i])
             continue;
         if (then->mark[i] & now->mark[i] & MOUNTED)
-            return now->inode[i] == NOT_TO_BE_SEEN ? HOME_UNSEEN : HOME_COVERED;
-        return (then->mark[i] | now->mark[i]) & MOUNTED ? HOME_UNSEEN : HOME_GONE;
+            return now->inode[i] == NOT_TO_BE_SEEN ? DIR_LOCATION_UNSEEN : DIR_LOCATION_COVERED;
+        return (then->mark[i] | now->mark[i]) & MOUNTED ? DIR_LOCATION_UNSEEN : DIR_LOCATION_GONE;
     }
-    return HOME_THERE;
+    return DIR_LOCATION_THERE;
 }
 
 /* Does that step's directory still lie in its parent, under another name? True also if the parent
  * cannot be read. */
 static bool
-was_renamed(const struct shm_home_sh *then, const struct shm_home_sh *now, unsigned step)
+was_renamed(
+    const struct shm_dir_location_sh *then, const struct shm_dir_location_sh *now, unsigned step)
 {
     char path[PATH_MAX];
     struct dirent *e;
@@ -146,18 +148,19 @@ was_renamed(const struct shm_home_sh *then, const struct shm_home_sh *now, unsig
     return found;
 }
 
-enum home_state
-home_look(const struct shm_home_sh *then)
+enum dir_location_state
+dir_location_check(const struct shm_dir_location_sh *then)
 {
-    struct shm_home_sh now;
+    struct shm_dir_location_sh now;
     unsigned step;
-    home_describe(&now, then->dir, 0);
-    enum home_state state = home_compare(then, &now, &step);
-    return state == HOME_GONE && was_renamed(then, &now, step) ? HOME_UNSEEN : state;
+    dir_location_record(&now, then->dir, 0);
+    enum dir_location_state state = dir_location_compare(then, &now, &step);
+    return state == DIR_LOCATION_GONE && was_renamed(then, &now, step) ? DIR_LOCATION_UNSEEN
+                                                                       : state;
 }
 
 bool
-home_is_same(const struct shm_home_sh *a, const struct shm_home_sh *b)
+dir_location_is_same(const struct shm_dir_location_sh *a, const struct shm_dir_location_sh *b)
 {
     unsigned last_a = count_steps(a->dir) - 1, last_b = count_steps(b->dir) - 1;
     if (!a->dir[0] || !b->dir[0])
@@ -167,15 +170,17 @@ home_is_same(const struct shm_home_sh *a, const struct shm_home_sh *b)
 }
 
 bool
-home_succeeds(const struct shm_home_sh *then, const struct shm_home_sh *now)
+dir_location_is_successor(
+    const struct shm_dir_location_sh *then, const struct shm_dir_location_sh *now)
 {
     return then->port != 0 && then->port == now->port && then->network == now->network &&
         strcmp(then->host, now->host) == 0 && strcmp(then->dir, now->dir) == 0;
 }
 
 bool
-home_went(const struct shm_home_sh *then, const struct shm_home_sh *now)
+dir_location_went_with_container(
+    const struct shm_dir_location_sh *then, const struct shm_dir_location_sh *now)
 {
     bool same_root = then->inode[0] == now->inode[0] && then->mark[0] == now->mark[0];
-    return !same_root && then->network != 0 && home_succeeds(then, now);
+    return !same_root && then->network != 0 && dir_location_is_successor(then, now);
 }

@@ -1,5 +1,5 @@
-/* filed_users.c - see filed_users.h. */
-#include "master/settings/filed_users.h"
+/* replicated_users.c - see replicated_users.h. */
+#include "master/settings/replicated_users.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -18,7 +18,7 @@ static uint64_t filed_version; /* 0: no file was read */
 
 /* Returns an errno, or 0. */
 static int
-filed_users_load(const char *path, struct buf *list)
+replicated_users_load(const char *path, struct buf *list)
 {
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
     ssize_t got = 0;
@@ -34,7 +34,7 @@ filed_users_load(const char *path, struct buf *list)
 
 /* False: no memory. */
 static bool
-filed_users_put(struct user_text list)
+replicated_users_put(struct user_text list)
 {
     acl_start_clear();
     for (struct user_line line; user_list_next(&list, &line);) {
@@ -46,20 +46,20 @@ filed_users_put(struct user_text list)
 }
 
 bool
-filed_users_read(const struct settings *s, char error[SETTINGS_ERROR_MAX])
+replicated_users_read(const struct settings *s, char error[SETTINGS_ERROR_MAX])
 {
     char path[PATH_MAX];
     struct buf list = {0};
     if (!settings_number(s, PARAM_ACL_REPLICATE))
         return true;
     snprintf(path, sizeof path, "%s/" USER_LIST_FILE, settings_text(s, PARAM_DIR));
-    const int failure = filed_users_load(path, &list);
+    const int failure = replicated_users_load(path, &list);
     const char *why = NULL;
     if (failure != 0)
         why = failure == ENOENT ? NULL : strerror(failure);
     else if (!user_list_check(user_text_of(&list), &filed_version) || filed_version == 0)
         why = "it is damaged";
-    else if (!filed_users_put(user_text_of(&list)))
+    else if (!replicated_users_put(user_text_of(&list)))
         why = strerror(ENOMEM);
     else
         log_notice("acl-replicate: starting with the %u users of %s; requirepass, aclfile and "
@@ -74,13 +74,13 @@ filed_users_read(const struct settings *s, char error[SETTINGS_ERROR_MAX])
 }
 
 bool
-filed_users_count(void)
+replicated_users_are_from_file(void)
 {
     return filed_version != 0;
 }
 
 void
-filed_users_begin(struct control_sh *c, const struct settings *s, bool is_restore, bool is_own)
+replicated_users_begin(struct control_sh *c, const struct settings *s, bool is_restore, bool is_own)
 {
     struct acl_sh *a = acl_shared(c);
     a->version = filed_version;

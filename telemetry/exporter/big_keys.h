@@ -1,5 +1,5 @@
-/* big.h - finds the keys with the largest values, and the memory of each key prefix, by a slow walk
- * over all keys.
+/* big_keys.h - finds the keys with the largest values, and the memory of each key prefix, by a slow
+ * walk over all keys.
  *
  * The walk runs only while somebody views the page, in steps of a few microseconds under one
  * shard's lock, of at most BIG_STEP_US in all; so it takes some two percent of one core. It reads
@@ -9,8 +9,8 @@
  *
  * Process: exporter. Locks: one shard's at a time, as SCAN. Crash: private memory.
  */
-#ifndef KVSTASH_EXPORTER_BIG_H
-#define KVSTASH_EXPORTER_BIG_H
+#ifndef KVSTASH_EXPORTER_BIG_KEYS_H
+#define KVSTASH_EXPORTER_BIG_KEYS_H
 
 #include <jansson.h>
 
@@ -18,7 +18,7 @@
 #include "runtime/server/engine.h"
 #include "runtime/value/type_root.h"
 
-#define BIG_TOLD 10u
+#define BIG_SHOWN 10u
 #define BIG_NAME_MAX 112u
 #define BIG_STEP_US 1000
 #define BIG_EVERY_MS 50u
@@ -36,10 +36,10 @@ struct big_key {
 
 struct big_list {
     unsigned n;
-    struct big_key key[BIG_TOLD]; /* the largest first */
+    struct big_key key[BIG_SHOWN]; /* the largest first */
 };
 
-struct big {
+struct big_keys {
     int64_t asked_ns;                /* 0: never */
     int64_t ended_ns;                /* the last whole walk; 0: there was none */
     int64_t begun_ns, last_begun_ns; /* this walk, 0: not yet; the last whole one */
@@ -55,8 +55,9 @@ struct big {
 };
 
 /* Does one step, if somebody views the page. Returns ms until the next. */
-unsigned big_step(struct big *b, struct engine *e);
-/* {"complete", "age_s": since the walk began, "keys": [{"db", "key", "type", "bytes"}], "prefixes": as prefixes_tell}. NULL: no memory. */
-json_t *big_tell(struct big *b);
+unsigned big_keys_step(struct big_keys *b, struct engine *e);
+/* {"complete", "age_s": since the walk began, "keys": [{"db", "key", "type", "bytes"}], "prefixes":
+ * as prefixes_json}. NULL: no memory. */
+json_t *big_keys_json(struct big_keys *b);
 
 #endif

@@ -1,5 +1,5 @@
-/* headcount.c - see headcount.h. A task is a process or a thread: limits count both. */
-#include "master/start/headcount.h"
+/* worker_count.c - see worker_count.h. A task is a process or a thread: limits count both. */
+#include "master/start/worker_count.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -69,7 +69,7 @@ lower_default(unsigned most, const char *limit)
 }
 
 unsigned
-headcount_default(const struct settings *s)
+worker_count_default(const struct settings *s)
 {
     if (default_workers != 0)
         return default_workers;
@@ -87,7 +87,7 @@ uses_default(const struct settings *s)
 }
 
 void
-headcount_inherit(struct settings *s, unsigned workers)
+worker_count_inherit(struct settings *s, unsigned workers)
 {
     if (!uses_default(s) || workers == 0)
         return;
@@ -99,7 +99,7 @@ headcount_inherit(struct settings *s, unsigned workers)
 
 /* Workers leave half of the rest to others, such as a health check in the same container. */
 void
-headcount_fit_processes(struct settings *s)
+worker_count_fit_processes(struct settings *s)
 {
     const bool has_etcd = settings_number(s, PARAM_CLUSTER_ENABLED) ||
         settings_number(s, PARAM_GROUP);
@@ -124,7 +124,7 @@ needed_tasks(const struct settings *s, const struct heritage *h)
 }
 
 bool
-headcount_check(const struct settings *s, const struct heritage *h, char *error)
+worker_count_check(const struct settings *s, const struct heritage *h, char *error)
 {
     /* A refused upgrade leaves the server running, so it may ask for more than a start. */
     const unsigned needed = needed_tasks(s, h) - (has_counted ? OPTIONAL_TASKS : 0);
@@ -138,7 +138,7 @@ headcount_check(const struct settings *s, const struct heritage *h, char *error)
 
 /* Loaders leave half of the spare tasks, too. */
 unsigned
-headcount_loaders(const struct settings *s, const struct heritage *h)
+worker_count_loaders(const struct settings *s, const struct heritage *h)
 {
     const unsigned spare = free_tasks - MIN(needed_tasks(s, h), free_tasks);
     if (limits_memory_bytes() < WORKERS_LEAST * WORKER_WORTH_BYTES)
@@ -147,7 +147,7 @@ headcount_loaders(const struct settings *s, const struct heritage *h)
 }
 
 void
-headcount_begin(const struct settings *s)
+worker_count_begin(const struct settings *s)
 {
     sharing_workers = limits_sharing_workers(s);
     if (uses_default(s) && bound)
@@ -156,14 +156,14 @@ headcount_begin(const struct settings *s)
 }
 
 void
-headcount_follow(const struct config_sh *live)
+worker_count_apply_config(const struct config_sh *live)
 {
     if (config_value(live, PARAM_WORKERS) != default_workers)
         fallback_end(FALLBACK_WORKERS);
 }
 
 const char *
-headcount_refusal(unsigned now, unsigned wanted)
+worker_count_refusal(unsigned now, unsigned wanted)
 {
     if (wanted <= now)
         return NULL;

@@ -1,4 +1,4 @@
-/* places.h - checks that the server could open its log file and listen on its addresses.
+/* preflight.h - checks that the server could open its log file and listen on its addresses.
  *
  * Scripts run --test-config before they stop a working server, so it must report what the next
  * start would refuse. The check creates and changes nothing. A port in use is no fault, because the
@@ -6,14 +6,14 @@
  *
  * Process: master, before it serves; it waits for name servers. Locks: none. Fails: returned.
  */
-#ifndef KVSTASH_MASTER_PLACES_H
-#define KVSTASH_MASTER_PLACES_H
+#ifndef KVSTASH_MASTER_PREFLIGHT_H
+#define KVSTASH_MASTER_PREFLIGHT_H
 
 #include <stdbool.h>
 
 #include "master/settings/settings.h"
 
 /* False: `error` has the message with which the start would fail. */
-bool places_check(const struct settings *s, char error[SETTINGS_ERROR_MAX]);
+bool preflight_check(const struct settings *s, char error[SETTINGS_ERROR_MAX]);
 
 #endif

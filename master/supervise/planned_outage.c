@@ -1,12 +1,12 @@
-/* away.c - see away.h. */
-#include "master/supervise/away.h"
+/* planned_outage.c - see planned_outage.h. */
+#include "master/supervise/planned_outage.h"
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "runtime/server/order.h"
 
 void
-away_end(struct away *a, const struct control_sh *c)
+planned_outage_withdraw(struct planned_outage *a, const struct control_sh *c)
 {
     unsigned answer;
     struct order_sh *order = order_of(c, ORDER_AWAY);
@@ -16,7 +16,8 @@ away_end(struct away *a, const struct control_sh *c)
 }
 
 bool
-away_may(struct away *a, const struct control_sh *c, enum control_away why, int64_t patience_ms)
+planned_outage_may_begin(struct planned_outage *a, const struct control_sh *c,
+    enum control_away why, int64_t patience_ms)
 {
     unsigned answer;
     bool is_node = config_value(&c->config.live, PARAM_CLUSTER_ENABLED) &&
@@ -34,6 +35,6 @@ away_may(struct away *a, const struct control_sh *c, enum control_away why, int6
         log_notice("%s",
             is_node ? "stopped waiting for the cluster to take over from this node"
                     : "this primary stopped waiting for another member to take over");
-    away_end(a, c);
+    planned_outage_withdraw(a, c);
     return true;
 }

@@ -1,6 +1,6 @@
-/* big.c - see big.h.
+/* big_keys.c - see big_keys.h.
  */
-#include "telemetry/exporter/big.h"
+#include "telemetry/exporter/big_keys.h"
 
 #include <string.h>
 #include <sys/param.h>
@@ -19,7 +19,7 @@
 #define SECOND_NS 1000000000ll
 
 struct key_scan {
-    struct big *big;
+    struct big_keys *big;
     const struct shm_region *region;
     unsigned seen;
     const struct big_key *sought;
@@ -32,15 +32,15 @@ insert_by_size(struct big_list *l, const struct big_key *k)
     unsigned i = l->n;
     while (i > 0 && l->key[i - 1].bytes < k->bytes)
         i--;
-    if (i == BIG_TOLD)
+    if (i == BIG_SHOWN)
         return;
-    l->n += l->n < BIG_TOLD;
+    l->n += l->n < BIG_SHOWN;
     memmove(&l->key[i + 1], &l->key[i], (l->n - 1 - i) * sizeof l->key[0]);
     l->key[i] = *k;
 }
 
 static void
-count_key(struct big *b, const struct big_key *k)
+count_key(struct big_keys *b, const struct big_key *k)
 {
     _Static_assert(PREFIX_MAX <= BIG_NAME_MAX, "a name has the key's prefix");
     b->db_bytes[k->db] += k->bytes;
@@ -108,7 +108,7 @@ measure_collection(struct key_scan *l, const struct shm_tree *t, struct big_key 
 }
 
 static void
-next_database(struct big *b, const struct shm_region *r)
+next_database(struct big_keys *b, const struct shm_region *r)
 {
     b->is_at_end = false;
     b->db++;
@@ -130,7 +130,7 @@ next_database(struct big *b, const struct shm_region *r)
 static void
 scan_keys(struct key_scan *l, const struct shm_tree *t)
 {
-    struct big *b = l->big;
+    struct big_keys *b = l->big;
     while (l->seen < HOLD && shm_table_scan(t, &b->position, visit_key, l))
         ;
     b->is_at_end = b->position == 0;
@@ -141,7 +141,7 @@ scan_keys(struct key_scan *l, const struct shm_tree *t)
 /* Reads some entries of one shard, or elements of one collection, under the lock. False: the lock
  * is busy. */
 static bool
-walk_under_lock(struct big *b, struct engine *e)
+walk_under_lock(struct big_keys *b, struct engine *e)
 {
     struct key_scan l = {.big = b, .region = e->region};
     struct big_key k = {.position = b->position};
@@ -169,7 +169,7 @@ walk_under_lock(struct big *b, struct engine *e)
 
 /* Does somebody view the page, and is the pause between walks over? */
 static bool
-is_wanted(const struct big *b, int64_t now)
+is_wanted(const struct big_keys *b, int64_t now)
 {
     bool asked = b->asked_ns && now - b->asked_ns < BIG_LOOKED_S * SECOND_NS;
     bool rests = b->complete && !b->begun_ns && now - b->ended_ns < BIG_REST_S * SECOND_NS;
@@ -177,7 +177,7 @@ is_wanted(const struct big *b, int64_t now)
 }
 
 unsigned
-big_step(struct big *b, struct engine *e)
+big_keys_step(struct big_keys *b, struct engine *e)
 {
     int64_t now = clock_ns(), until = now + BIG_STEP_US * 1000;
     if (!is_wanted(b, now))
@@ -188,7 +188,7 @@ big_step(struct big *b, struct engine *e)
 }
 
 json_t *
-big_tell(struct big *b)
+big_keys_json(struct big_keys *b)
 {
     const struct big_list *l = b->complete ? &b->last : &b->found;
     json_t *keys = json_array();
@@ -202,5 +202,5 @@ big_tell(struct big *b)
     }
     return json_pack("{s:b, s:I, s:o, s:o}", "complete", b->complete, "age_s",
         (json_int_t)(b->complete ? (b->asked_ns - b->last_begun_ns) / SECOND_NS + 1 : 0), "keys",
-        keys, "prefixes", prefixes_tell(b->complete ? &b->last_kinds : &b->kinds));
+        keys, "prefixes", prefixes_json(b->complete ? &b->last_kinds : &b->kinds));
 }

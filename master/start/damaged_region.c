@@ -1,5 +1,5 @@
-/* condemned.c - see condemned.h. */
-#include "master/start/condemned.h"
+/* damaged_region.c - see damaged_region.h. */
+#include "master/start/damaged_region.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -15,7 +15,7 @@
 #include "replication/replica/remedy.h"
 
 bool
-condemned_is_reason(const struct boot_choice *c, const struct boot_facts *f)
+damaged_region_is_reason(const struct boot_choice *c, const struct boot_facts *f)
 {
     struct boot_choice if_sound;
     struct boot_facts facts = *f;
@@ -28,7 +28,7 @@ condemned_is_reason(const struct boot_choice *c, const struct boot_facts *f)
 
 /* Does the salvaged file have all data, and can it be read? Fills in its path. */
 static bool
-is_usable(const struct condemned *k, const char *dir, char path[LOADING_PATH_MAX])
+is_usable(const struct damaged_region *k, const char *dir, char path[LOADING_PATH_MAX])
 {
     char why[SURVEY_WHY_MAX];
     snprintf(path, LOADING_PATH_MAX, "%s/%s", dir, k->name);
@@ -64,7 +64,7 @@ replace_snapshot(int dir, const char *salvaged, const char *dbfilename)
 }
 
 static bool
-make_snapshot(const struct condemned *k, const char *dir, const char *dbfilename)
+make_snapshot(const struct damaged_region *k, const char *dir, const char *dbfilename)
 {
     const int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     const bool ok = fd >= 0 && replace_snapshot(fd, k->name, dbfilename);
@@ -76,7 +76,7 @@ make_snapshot(const struct condemned *k, const char *dir, const char *dbfilename
 }
 
 bool
-condemned_start(struct condemned *k, struct boot_choice *c, struct survey *files,
+damaged_region_start(struct damaged_region *k, struct boot_choice *c, struct survey *files,
     const struct survey_names *names, bool appendonly, bool has_save_points)
 {
     char path[LOADING_PATH_MAX];
@@ -105,7 +105,8 @@ condemned_start(struct condemned *k, struct boot_choice *c, struct survey *files
 }
 
 bool
-condemned_stop(const struct condemned *k, const char *dir, const struct control_sh *control)
+damaged_region_stop(
+    const struct damaged_region *k, const char *dir, const struct control_sh *control)
 {
     const struct config_sh *live = &control->config.live;
     char path[LOADING_PATH_MAX];
