@@ -180,7 +180,7 @@ static bool
 change_replicate(struct cmd *c, const struct acl_change *change)
 {
     struct engine *e = c->engine;
-    struct change_wait *wait = part_session_look(c->session, PART_acl_change);
+    struct change_wait *wait = part_session_peek(c->session, PART_acl_change);
     const uint64_t version = user_list_next_version(change->version);
     struct buf after = {0}, difference = {0};
     bool ok = change_check(c, change, version, &after);
@@ -216,7 +216,7 @@ acl_change_end(struct cmd *c, struct acl_change *change, bool is_done)
 static void
 change_note_answer(struct cmd *c, const char *text)
 {
-    struct change_wait *wait = part_session_look(c->session, PART_acl_change);
+    struct change_wait *wait = part_session_peek(c->session, PART_acl_change);
     wait->asks_agent = false;
     wait->is_outdated = strcmp(text, "OUTDATED") == 0;
 }
@@ -248,7 +248,7 @@ bool
 acl_change_await(struct cmd *c)
 {
     struct engine *e = c->engine;
-    struct change_wait *wait = part_session_look(c->session, PART_acl_change);
+    struct change_wait *wait = part_session_peek(c->session, PART_acl_change);
     if (!wait || !wait->is_waiting)
         return acl_users_await(c);
     if ((wait->asks_agent && !change_await_agent(c, wait)) || !acl_users_await(c))
@@ -300,7 +300,7 @@ acl_change_append_required(struct engine *e, struct buf *to)
 bool
 acl_change_requirepass(struct cmd *c)
 {
-    const struct change_wait *wait = part_session_look(c->session, PART_acl_change);
+    const struct change_wait *wait = part_session_peek(c->session, PART_acl_change);
     struct acl_change change;
     int i = 2;
     if (wait && wait->is_waiting)

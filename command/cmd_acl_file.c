@@ -1,6 +1,6 @@
 /* cmd_acl_file.c - ACL LOAD and SAVE, and the users' lines for CONFIG REWRITE.
  *
- * The master reads and writes the files (errand.h). What was read is looked at whole before
+ * The master reads and writes the files (master_request.h). What was read is looked at whole before
  * anything changes, and then takes the place of all users in one transaction. As in Redis the
  * clients of all but the default user are closed by that: their users are others, though they may
  * have the same names.
@@ -17,7 +17,7 @@
 #include "runtime/acl/acl_users.h"
 #include "command/acl_change.h"
 #include "command/cmd_acl.h"
-#include "runtime/server/errand.h"
+#include "runtime/server/master_request.h"
 #include "runtime/server/order.h"
 
 static bool
@@ -64,7 +64,7 @@ cmd_acl_save(struct cmd *c)
     buf_init(&text);
     if (!c->session->awaits && !cmd_acl_lines(c, &text))
         cmd_error(c, "ERR out of process memory for the users");
-    else if (errand_run(c, ERRAND_SAVE_USERS, &text, &error)) {
+    else if (master_request_run(c, MASTER_REQUEST_SAVE_USERS, &text, &error)) {
         if (error)
             cmd_error(c,
                 "ERR There was an error trying to save the ACLs. Please check the server logs for "
@@ -172,14 +172,14 @@ cmd_acl_load(struct cmd *c)
     struct buf text;
     char name[PARAM_TEXT_MAX];
     int error;
-    if (c->session->awaits && order_awaited(c->session) != ORDER_ERRAND) {
+    if (c->session->awaits && order_awaited(c->session) != ORDER_MASTER_REQUEST) {
         cmd_acl_answer(c);
         return;
     }
     if (!has_file(c))
         return;
     buf_init(&text);
-    if (errand_run(c, ERRAND_LOAD_USERS, &text, &error)) {
+    if (master_request_run(c, MASTER_REQUEST_LOAD_USERS, &text, &error)) {
         config_read_text(c->engine, PARAM_ACLFILE, name);
         if (error)
             cmd_error(c, "ERR Error loading ACLs, opening file '%s': %s", name, strerror(error));

@@ -34,7 +34,7 @@
 #include "runtime/config/param_doubt.h"
 #include "runtime/config/config.h"
 #include "runtime/server/control.h"
-#include "runtime/server/errand.h"
+#include "runtime/server/master_request.h"
 #include "runtime/server/offload.h"
 #include "runtime/server/order.h"
 #include "runtime/server/stats.h"
@@ -362,7 +362,7 @@ cmd_config_set(struct cmd *c)
         c->session->awaits = 0; /* of the master: else nothing but its answer would be waited for */
         return;
     }
-    events_look(c->engine); /* others see it with their next batch */
+    events_refresh(c->engine); /* others see it with their next batch */
     warn_of_values(c);
     persist_ask(c->engine);
     await_others(c);
@@ -393,7 +393,7 @@ cmd_config_resetstat(struct cmd *c)
 /* A worker may open no file: the master writes, and the command comes again until it is done. The users go with it if they are no
  * more those of the start. With an aclfile, the hash of requirepass goes instead (master/settings/rewrite_password.h). */
 static void
-rewrite(struct cmd *c, enum errand_kind kind)
+rewrite(struct cmd *c, enum master_request_kind kind)
 {
     struct buf users;
     int error;
@@ -406,9 +406,9 @@ rewrite(struct cmd *c, enum errand_kind kind)
     if (!c->session->awaits && may_differ &&
         !(config_yes(c->engine, PARAM_ACLFILE) ? acl_change_append_required(c->engine, &users) : cmd_acl_lines(c, &users)))
         cmd_error(c, "ERR out of process memory for the users");
-    else if (errand_run(c, kind, &users, &error)) {
+    else if (master_request_run(c, kind, &users, &error)) {
         if (error)
-            cmd_error(c, "ERR Rewriting config file: %s", errand_error_text(error));
+            cmd_error(c, "ERR Rewriting config file: %s", master_request_error_text(error));
         else
             resp_out_ok(c->out);
     }
@@ -418,11 +418,11 @@ rewrite(struct cmd *c, enum errand_kind kind)
 void
 cmd_config_rewrite(struct cmd *c)
 {
-    rewrite(c, ERRAND_REWRITE);
+    rewrite(c, MASTER_REQUEST_REWRITE);
 }
 
 void
 cmd_config_rewrite_all(struct cmd *c)
 {
-    rewrite(c, ERRAND_REWRITE_ALL);
+    rewrite(c, MASTER_REQUEST_REWRITE_ALL);
 }

@@ -59,7 +59,7 @@ flush(struct cmd *c, unsigned from, unsigned to)
     if (c->argc == 2 ? cmd_arg_is(c, 1, "async") : config_yes(c->engine, PARAM_LAZYFREE_LAZY_USER_FLUSH))
         c->freed_lazily += c->dirty - before;
     if (c->engine->exec.events & EVENTS_TRACKED)
-        interest_tell_all(c->engine, c->session->id);
+        interest_invalidate_all(c->engine, c->session->id);
     /* of empty ones too: Redis logs the command whatever it found */
     log_flush(c);
     return true;

@@ -134,7 +134,7 @@ refused_text(const struct cmd *c, char text[REFUSAL_LIMITS * REFUSED_MAX])
     for (unsigned i = 0; i < REFUSAL_LIMITS; i++) {
         struct refusals is;
         char why[REFUSAL_TEXT_MAX];
-        refusals_look(c->engine->region, (enum refusal_limit)i, &is);
+        refusals_read(c->engine->region, (enum refusal_limit)i, &is);
         if (is.count == 0 || !refusal_is_met(c->engine, (enum refusal_limit)i))
             continue;
         refusal_text(c->engine, (enum refusal_limit)i, why);

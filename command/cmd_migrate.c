@@ -42,7 +42,7 @@
 #include "runtime/lua/script_run.h"
 #include "runtime/config/config.h"
 #include "runtime/server/control.h"
-#include "runtime/server/errand.h"
+#include "runtime/server/master_request.h"
 #include "runtime/server/part.h"
 #include "runtime/server/remote.h"
 
@@ -58,7 +58,7 @@ const struct part part_migrate = {.name = "migrate",
     .each = sizeof(struct departure_sh),
     .start = departure_start,
     .inherit = departure_inherit,
-    .regular = departure_look,
+    .regular = departure_tick,
     .close = departure_close,
     .session_end = end_session};
 
@@ -339,7 +339,7 @@ connect_by_name(struct cmd *c, struct migration *m, const char *host, const char
     int error;
     buf_init(&addresses);
     buf_append(&addresses, host, strlen(host) + 1);
-    if (errand_run(c, ERRAND_FIND_HOST, &addresses, &error)) {
+    if (master_request_run(c, MASTER_REQUEST_FIND_HOST, &addresses, &error)) {
         const char *at = buf_head(&addresses), *end = at + buf_pending(&addresses);
         for (; !error && at < end && m->remote.fd < 0; at += strlen(at) + 1)
             remote_open(&m->remote, at, port);

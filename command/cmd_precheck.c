@@ -9,7 +9,7 @@
 #include "runtime/exec/load_foreign.h"
 #include "runtime/memory/db_usage.h"
 #include "runtime/server/control.h"
-#include "runtime/server/errand.h"
+#include "runtime/server/master_request.h"
 #include "runtime/server/limit.h"
 #include "runtime/server/usage.h"
 #include "runtime/value/type_rdb.h"
@@ -26,12 +26,12 @@ reply_disk(struct cmd *c)
     char numbers[48];
     long long bytes[2];
     int error;
-    if (errand_run(c, ERRAND_FREE_DISK, &text, &error)) {
+    if (master_request_run(c, MASTER_REQUEST_FREE_DISK, &text, &error)) {
         const int len = error ? 0 : (int)buf_pending(&text);
         snprintf(numbers, sizeof numbers, "%.*s", len, len ? buf_head(&text) : "");
         const int count = sscanf(numbers, "%lld %lld", &bytes[0], &bytes[1]);
         if (count < 1)
-            cmd_error(c, "ERR Cannot ask the disk: %s", errand_error_text(error));
+            cmd_error(c, "ERR Cannot ask the disk: %s", master_request_error_text(error));
         else
             resp_out_array(c->out, (size_t)count);
         for (int i = 0; i < count; i++)

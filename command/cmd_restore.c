@@ -181,7 +181,7 @@ flush_keys(struct cmd *c)
         if (!keyspace_flush(c, shard, 0, r->databases))
             return false;
     if (c->engine->exec.events & EVENTS_TRACKED)
-        interest_tell_all(c->engine, c->session->id);
+        interest_invalidate_all(c->engine, c->session->id);
     return type_dictionary_flush(c->tx);
 }
 

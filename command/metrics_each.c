@@ -221,7 +221,7 @@ metrics_refused_for(const struct metrics *r, bool disk)
     uint64_t sum = 0;
     for (unsigned i = 0; i < REFUSAL_LIMITS; i++) {
         struct refusals is;
-        refusals_look(r->engine->region, (enum refusal_limit)i, &is);
+        refusals_read(r->engine->region, (enum refusal_limit)i, &is);
         sum += (i == REFUSAL_SNAPSHOT || i == REFUSAL_LOG) == disk ? is.count : 0;
     }
     return (double)sum;

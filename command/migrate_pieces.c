@@ -8,7 +8,7 @@
 #include "command/cmd_dump.h"
 #include "runtime/exec/exec_keys.h"
 #include "runtime/exec/exec_tx.h"
-#include "runtime/exec/exec_way.h"
+#include "runtime/exec/exec_dispatch.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/exec/departure.h"
 #include "runtime/exec/write_hold.h"
@@ -54,7 +54,7 @@ run_piece(struct cmd *c, const struct command_row *row, const struct migrate_key
         return run_inside(c, &piece);
     if ((row->flags & CMD_WRITE) && write_hold_is_on(c->engine))
         return EXEC_AGAIN; /* the hold began while the other server was answering */
-    enum exec_result result = exec_find_keys(&piece, 0) ? exec_way(&piece) : EXEC_CLOSE;
+    enum exec_result result = exec_find_keys(&piece, 0) ? exec_dispatch(&piece) : EXEC_CLOSE;
     c->tx->want = SHM_WANT_NOTHING; /* it is judged */
     return result;
 }

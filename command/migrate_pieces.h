@@ -41,7 +41,7 @@ enum migrate_state {
 struct cluster_node_sh;
 uint64_t migrate_node(const struct cluster_node_sh *n);
 
-/* Each: EXEC_DONE: *state tells. Else as exec_way says. */
+/* Each: EXEC_DONE: *state tells. Else as exec_dispatch says. */
 
 /* Nobody else may send the key from now on, until departure_end. */
 enum exec_result migrate_begin(struct cmd *c, struct migrate_key *k, enum migrate_state *state);

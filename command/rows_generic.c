@@ -98,7 +98,7 @@ const struct command_row command_rows_generic[] = {
         ARGS(ARG("pattern", PATTERN))},
     {.name = "migrate", .run = cmd_migrate, .arity = -6,
         .flags = CMD_WRITE | CMD_MOVABLE_KEYS | CMD_RESUMES,
-        .in_multi = IN_MULTI_BEHIND,
+        .in_multi = IN_MULTI_AFTER_COMMIT,
         .find_keys = command_keys_none, /* it takes the locks by itself, one key after the other */
         .tell_keys = command_keys_migrate,
         .acl = ACL_KEYSPACE | ACL_DANGEROUS, .group = "generic", .since = "2.6.0",

@@ -389,7 +389,7 @@ const struct command_row command_rows_server[] = {
         .group = "server", .since = "1.0.0",
         .summary = "Asks a primary for a full sync and the replication stream."},
     {.name = "time", .run = cmd_time, .arity = 1,
-        .flags = CMD_LOADING | CMD_STALE | CMD_FAST | CMD_SAYS_ONLY, .group = "server", .since = "2.6.0",
+        .flags = CMD_LOADING | CMD_STALE | CMD_FAST | CMD_REPLIES_ONLY, .group = "server", .since = "2.6.0",
         .complexity = "O(1)",
         .summary = "Returns the server's time.", TIPS("nondeterministic_output")},
     {0},

@@ -77,7 +77,7 @@
 #include "runtime/server/control.h"
 #include "runtime/server/default_log.h"
 #include "runtime/connections/descriptors.h"
-#include "runtime/server/errand.h"
+#include "runtime/server/master_request.h"
 #include "runtime/server/order.h"
 #include "runtime/server/usage.h"
 #include "runtime/config/redis_version.h"
@@ -246,7 +246,7 @@ fill_control(void)
     uint8_t id[CONTROL_RUN_ID / 2];
     if (getrandom(id, sizeof id, 0) != sizeof id)
         abandon("cannot get random bytes from the kernel");
-    control_lasts_list(c);
+    control_carryover_list(c);
     for (size_t i = 0; i < sizeof id; i++)
         snprintf(c->run_id + 2 * i, 3, "%02x", id[i]);
     snprintf(c->redis_version, sizeof c->redis_version, "%s", settings_text(&settings, PARAM_REDIS_VERSION));
@@ -673,7 +673,7 @@ start(struct serve *s)
     log_follow_form(&((struct control_sh *)region.shared)->config.live.number[PARAM_LOG_FORMAT]);
     if (!serve_open(s, log_pipe))
         abandon("cannot set up signal handling: out of file descriptors");
-    if (!errand_open())
+    if (!master_request_open())
         abandon("cannot set up requests from workers to the master process: out of file descriptors or memory");
     if (!children_init(&children, &heritage))
         abandon("no memory for the table of children");

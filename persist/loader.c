@@ -41,7 +41,7 @@ loader_init(struct loader *l, struct engine *e, unsigned own, unsigned parts)
     *l = (struct loader){.engine = e, .sh = &e->control->loading, .own = own, .parts = parts};
     l->session = (struct session){.resp = 2, .flags = SESSION_AUTHENTICATED | SESSION_NO_TOUCH, .fd = -1};
     buf_init(&l->replies);
-    evict_look(e, (uint32_t)(clock_wall_ms() / 1000));
+    evict_refresh(e, (uint32_t)(clock_wall_ms() / 1000));
 }
 
 void

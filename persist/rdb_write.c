@@ -367,7 +367,7 @@ pay_expiry(struct rdb_write *w)
         return;
     w->now.owes_expiry = false;
     buf_truncate(&w->scratch, 0); /* put_view may have left the field's name in it */
-    type_save_timed_behind(&w->scratch, w->now.form, w->now.expiry_ms);
+    type_save_timed_after(&w->scratch, w->now.form, w->now.expiry_ms);
     put_scratch(w);
 }
 
@@ -429,7 +429,7 @@ sink_member(void *arg, const struct shm_entry_sh *member)
     if (type == SHM_TYPE_HASH) {
         type_string_view(&value, w->region, member);
         type_save_view(&w->copies, &value);
-        type_save_timed_behind(&w->copies, w->now.form, shm_entry_expiry(member));
+        type_save_timed_after(&w->copies, w->now.form, shm_entry_expiry(member));
     } else if (type == SHM_TYPE_ZSET) {
         type_save_bytes(&w->copies, shm_entry_value(member), sizeof(double));
     }

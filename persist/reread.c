@@ -154,7 +154,7 @@ tell_caches(struct engine *e)
 {
     if (!shm_tx_begin(&e->tx))
         return;
-    interest_tell_all(e, 0);
+    interest_invalidate_all(e, 0);
     shm_tx_commit(&e->tx);
 }
 

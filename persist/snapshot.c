@@ -368,7 +368,7 @@ begin_walk(struct snapshot *s)
         config_yes(s->engine, PARAM_RDBCOMPRESSION) ? RDB_COMPRESS_FAST : RDB_PLAIN);
     s->write.dialect = dialect;
     s->write.slots = s->order.slots;
-    evict_look(s->engine, (uint32_t)(clock_wall_ms() / 1000));
+    evict_refresh(s->engine, (uint32_t)(clock_wall_ms() / 1000));
     s->write.engine = evict_saves_clocks(s->engine) ? s->engine : NULL;
     s->write.obeys_reserve = true;
     type_walk_begin(&s->walk, &s->engine->tx, &s->cut);
@@ -593,7 +593,7 @@ walk_turn(struct snapshot *s)
     bool hurries = pressure >= ROOM_SNAPSHOT_HURRIES || turn == LONG_QUEUE_HAS_TURN;
     note_progress(s); /* also while it waits for a lock: a client's script must not end it */
     s->walk.old_first = pressure >= ROOM_SNAPSHOT_OLD_FIRST;
-    evict_look(s->engine, (uint32_t)(clock_wall_ms() / 1000)); /* clocks are told as they are now */
+    evict_refresh(s->engine, (uint32_t)(clock_wall_ms() / 1000)); /* clocks are told as they are now */
     if (s->walked)
         complete(s);
     else if (delay_us > 0)

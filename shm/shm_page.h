@@ -2,8 +2,8 @@
  *
  * The page belongs to the program that serves: another version of it has other members. So a start
  * with another program makes a new page and takes from the old one only what must last
- * (server/control_lasts.h lists it). The data stay where they are. The new page lies after them, or
- * at the first page's place if that is free:
+ * (server/control_carryover.h lists it). The data stay where they are. The new page lies after
+ * them, or at the first page's place if that is free:
  *
  *   | header ... first page ... extents ... | page of another program |
  *

@@ -2,8 +2,8 @@
  *
  * The script runs the worker's event loop again from within, which libev allows. The worker reads
  * sockets and runs requests as usual (turn.h), but exec refuses nearly all of them
- * (exec/exec_beside.h). Work that needs the region waits until the script ends: mail, timers of
- * blocked clients, and regular work. So does closing a connection, but its client is cut off at
+ * (exec/exec_during_script.h). Work that needs the region waits until the script ends: mail, timers
+ * of blocked clients, and regular work. So does closing a connection, but its client is cut off at
  * once. The worker also answers a connection that comes from another worker: it restores that
  * session without a transaction (takeover.c).
  *

@@ -150,7 +150,7 @@ conn_rest(struct conn *c)
 static void
 cut_off(struct conn *c)
 {
-    c->session.end = SESSION_END_TOLD;
+    c->session.end = SESSION_END_LOGGED;
     c->session.flags |= SESSION_CLOSE_NOW;
     wait_for(c, 0);
     shutdown(c->session.fd, SHUT_RDWR);

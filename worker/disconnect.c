@@ -257,7 +257,7 @@ disconnect_asked(struct conn *c)
         [SESSION_END_USER] = DISCONNECT_USER,
         [SESSION_END_BEHIND] = DISCONNECT_OUTPUT};
     struct reason why = {.size = 0};
-    if (c->session.end == SESSION_END_TOLD || !may_log(c->worker, ends[c->session.end]))
+    if (c->session.end == SESSION_END_LOGGED || !may_log(c->worker, ends[c->session.end]))
         return;
     if (c->session.end == SESSION_END_BEHIND)
         snprintf(why.text, sizeof why.text, ": it read MONITOR output too slowly");

@@ -82,11 +82,12 @@ inbox_note_back(struct shm_region *r, unsigned slot, uint64_t place)
     static const uint32_t is_back = CMD_POPPED_IS_BACK;
     if (place != 0)
         shm_mail_amend(r, slot, (uint32_t)place - 1,
-            (size_t)(place >> 32) + offsetof(struct wait_letter, popped), &is_back, sizeof is_back);
+            (size_t)(place >> 32) + offsetof(struct wait_message, popped), &is_back,
+            sizeof is_back);
     SHM_POINT();
 }
 
-/* The commit notes the message's place (exec/exec_way.c), as it notes a client's request. */
+/* The commit notes the message's place (exec/exec_dispatch.c), as it notes a client's request. */
 static bool
 put_back_noted(struct worker *w, struct buf *reply)
 {

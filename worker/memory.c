@@ -99,7 +99,7 @@ close_largest(struct worker *w, uint64_t limit, bool spare)
         qsort(all, n, sizeof *all, by_memory);
     for (size_t i = 0; all && i < n && sum > limit; i++) {
         if ((spare && (all[i].copy.flags & SESSION_NO_EVICT)) ||
-            (all[i].copy.flags & (SESSION_FOLLOWER | SESSION_LEADER)))
+            (all[i].copy.flags & (SESSION_REPLICA | SESSION_PRIMARY)))
             continue;
         sum -= all[i].copy.memory;
         if (!clients_kill(&w->engine, &all[i]))

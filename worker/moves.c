@@ -38,7 +38,7 @@
 #define STAYS                                                                                      \
     (SESSION_CLOSE_AFTER_REPLY | SESSION_CLOSE_NOW | SESSION_MONITOR | SESSION_REPLY_SKIP_NEXT |   \
         SESSION_REPLY_SKIP | SESSION_TRACKING | SESSION_BCAST | SESSION_HEARS | SESSION_WAITS |    \
-        SESSION_FOLLOWER | SESSION_LEADER | SESSION_HANDS)
+        SESSION_REPLICA | SESSION_PRIMARY | SESSION_HANDS)
 
 static bool
 has_unmovable_state(const struct session *s)

@@ -175,7 +175,7 @@ offload_is_over(struct worker *w)
     if (w->offload_vain > VAIN_CRONS)
         offload_serves(&w->engine, false);
     w->offload_idle = waiting || w->conns ? 0 : w->offload_idle + 1;
-    return w->offload_idle > REST_CRONS && offload_ends(&w->engine);
+    return w->offload_idle > REST_CRONS && offload_try_exit(&w->engine);
 }
 
 /* ---- both ------------------------------------------------------------------------------------ */

@@ -24,7 +24,7 @@
 #define FAR (1u << 30) /* bytes by which a session's place may lag */
 
 /* Only this process can serve sessions with these flags. */
-#define OWN_FLAGS (SESSION_MONITOR | SESSION_FOLLOWER | SESSION_LEADER)
+#define OWN_FLAGS (SESSION_MONITOR | SESSION_REPLICA | SESSION_PRIMARY)
 
 /* Can another worker continue the session? Not while a half-done command waits, because nobody
  * knows how much it has done. Nor while a subscriber is blocked: it would get messages before its

@@ -445,7 +445,7 @@ tls_seal(struct conn *c)
         c->went += (uint32_t)n;
     } else {
         disconnect_tls(c, "its replies cannot be encrypted");
-        c->session.end = SESSION_END_TOLD;
+        c->session.end = SESSION_END_LOGGED;
         c->session.flags |= SESSION_CLOSE_NOW;
     }
     return &t->sealed;

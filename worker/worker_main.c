@@ -105,7 +105,7 @@ begin_turn(struct worker *w)
     cluster_turn(&w->engine);
     monitors_after_sleep(w);
     shm_mail_woken(w->engine.region, w->engine.slot);
-    evict_look(&w->engine, (uint32_t)ev_now(w->loop));
+    evict_refresh(&w->engine, (uint32_t)ev_now(w->loop));
     evict_turn(&w->engine);
 }
 
@@ -175,7 +175,7 @@ on_cron(struct ev_loop *loop, ev_timer *t, int events)
     balance_tick(w, now_ns);
     w->collect.most_s = (double)config_number(&w->engine, PARAM_REQUEST_BATCH_DELAY) / 1e6;
     moves_rebalance(w);
-    sealed_look();
+    sealed_log_blocked();
     if (w->strays.n > 0)
         orphan_sockets_resolve(w);
     if (w->offloads || balance_is_to_rest(w)) /* it counts crons until its end */
@@ -351,7 +351,7 @@ worker_main(const struct heritage *h, unsigned slot)
         .arg = &w, .wake = wake_other, .wake_master = wake_master, .describe = describe};
     w.engine.hangups = h->hangups;
     w.engine.passage = h->passage.give;
-    log_set_context(request_tell, &w.engine);
+    log_set_context(request_add_log_context, &w.engine);
     config_settle(&w.engine);
     uint64_t changes = acl_users_sweep(&w.engine); /* whose client is taken over finds him as he is now */
     if (changes > 0)

@@ -369,7 +369,7 @@ carried_resume_parameters(const struct shm_region *region, struct settings *s)
     const struct config_page_sh *page = &control->config;
     static struct config_sh values; /* too large for the stack */
     char live[PARAM_TEXT_MAX];
-    if (control_lasts_is_foreign(region) || !atomic_load(&page->is_filled))
+    if (control_carryover_is_foreign(region) || !atomic_load(&page->is_filled))
         return;
     config_copy(&values, atomic_load(&page->next_whole) ? &page->next : &page->live);
     for (size_t i = 0; i < PROTECTING; i++)

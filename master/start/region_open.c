@@ -30,7 +30,7 @@
 #include "runtime/connections/conn_table.h"
 #include "runtime/server/control.h"
 #include "runtime/server/received.h"
-#include "runtime/server/control_lasts.h"
+#include "runtime/server/control_carryover.h"
 #include "runtime/server/part.h"
 #include "shm/shm_damage.h"
 #include "shm/shm_mail.h"
@@ -146,7 +146,7 @@ region_open_workers(const struct shm_region *r)
 {
     unsigned made = r->nslots > CHILDREN_OTHERS ? r->nslots - CHILDREN_OTHERS : 0;
     unsigned room = r->nslots - CHILDREN_LASTING, most = (unsigned)params[PARAM_WORKERS].max;
-    size_t released = control_lasts_released_bytes(r->header->core_version, made);
+    size_t released = control_carryover_released_bytes(r->header->core_version, made);
     if (made == 0 || (released != 0 && r->header->shared_bytes != released))
         return 0;
     return room < most ? room : most;
@@ -177,7 +177,7 @@ page_bytes_for(const struct shm_region *r, const struct region_wish *w)
 static bool
 is_foreign(const struct shm_region *r)
 {
-    return r->header->core_version < SHM_CORE_VERSION || control_lasts_is_foreign(r);
+    return r->header->core_version < SHM_CORE_VERSION || control_carryover_is_foreign(r);
 }
 
 /* Was the monotonic clock of the last server ahead of this one's, as in another time namespace? Then its times in the control page lie in the
@@ -217,10 +217,10 @@ upgrade(struct shm_region *r, const struct region_wish *w, struct shm_error *e)
         return true;
     if (!region_open_attach(r, REGION_OPEN_TRIES, e))
         return false;
-    if (foreign && !clients_stay() && !control_lasts_know_letters(r)) /* else workers put back what was on the way to clients */
+    if (foreign && !clients_stay() && !control_carryover_can_read_mail(r)) /* else workers put back what was on the way to clients */
         shm_mail_reset(r);
-    bool done = from < SHM_CORE_COMMON ? shm_upgrade(r, bytes, control_lasts_take, e)
-                                       : shm_page_renew(r, bytes, control_lasts_take, e);
+    bool done = from < SHM_CORE_COMMON ? shm_upgrade(r, bytes, control_carryover_copy, e)
+                                       : shm_page_renew(r, bytes, control_carryover_copy, e);
     if (!done)
         return false;
     clear_future_heartbeats(r);
@@ -241,9 +241,9 @@ region_open_holds_nothing(const struct shm_region *r)
 static bool
 is_of_too_old_server(const struct shm_region *r, struct shm_error *e)
 {
-    const struct control_lasts_sh *lasts = r->shared;
+    const struct control_carryover_sh *lasts = r->shared;
     const uint32_t count = r->header->core_version < SHM_CORE_VERSION ? 0 : lasts->count;
-    for (uint32_t i = 0; i < count && i < CONTROL_LASTS_MAX; i++)
+    for (uint32_t i = 0; i < count && i < CONTROL_CARRYOVER_MAX; i++)
         if (lasts->last[i].number == LAST_REPLICA_HISTORY)
             return false;
     fail(e, "the running server " VERSION_TOO_OLD);
@@ -326,7 +326,7 @@ loads_snapshot(const struct shm_region *r)
     const struct control_sh *c = r->shared;
     const struct config_sh *live = &c->config.live;
     char own[LOADING_PATH_MAX];
-    if (atomic_load(&r->header->state) != SHM_REGION_LOADING || control_lasts_is_foreign(r) || !config_requires_log(live))
+    if (atomic_load(&r->header->state) != SHM_REGION_LOADING || control_carryover_is_foreign(r) || !config_requires_log(live))
         return false;
     int n = snprintf(own, sizeof own, "%s/%s", live->text[PARAM_TEXT_DIR], live->text[PARAM_TEXT_DBFILENAME]);
     return n < (int)sizeof own && strncmp(own, c->loading.path, sizeof own) == 0;

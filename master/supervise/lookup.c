@@ -9,7 +9,7 @@
 
 #include "lib/base/host.h"
 #include "runtime/connections/descriptors.h"
-#include "runtime/server/errand.h"
+#include "runtime/server/master_request.h"
 #include "runtime/server/order.h"
 #include "shm/shm_layout.h"
 
@@ -32,9 +32,9 @@ lookup_child_main(struct order_sh *order, unsigned slot, uint64_t number, pid_t 
     descriptors_close_clients();
     buf_init(&name);
     buf_init(&addresses);
-    bool ok = errand_take_text(slot, &name) && buf_pending(&name) > 0 &&
+    bool ok = master_request_take_text(slot, &name) && buf_pending(&name) > 0 &&
         !host_find(buf_head(&name), &addresses) &&
-        errand_put_text(slot, buf_head(&addresses), buf_pending(&addresses));
+        master_request_put_text(slot, buf_head(&addresses), buf_pending(&addresses));
     order_answer(order, number, ok ? 0 : EHOSTUNREACH);
     _exit(0);
 }

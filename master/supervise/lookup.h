@@ -1,4 +1,4 @@
-/* lookup.h - resolves host names for workers (ERRAND_FIND_HOST).
+/* lookup.h - resolves host names for workers (MASTER_REQUEST_FIND_HOST).
  *
  * A name server may be slow, and the master must not wait, so a child process asks.
  *

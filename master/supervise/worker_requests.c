@@ -19,7 +19,7 @@
 #include "master/settings/rewrite.h"
 #include "master/settings/rewrite_password.h"
 #include "master/settings/users.h"
-#include "runtime/server/errand.h"
+#include "runtime/server/master_request.h"
 #include "runtime/server/order.h"
 
 #define FILE_MAX (1u << 30)
@@ -100,7 +100,7 @@ save_users(const char *path, const struct settings *asked, const struct buf *tex
 }
 
 static int
-run_file_request(struct control_sh *control, unsigned slot, enum errand_kind kind,
+run_file_request(struct control_sh *control, unsigned slot, enum master_request_kind kind,
     const struct options *o, const struct settings *asked)
 {
     struct buf text;
@@ -108,23 +108,24 @@ run_file_request(struct control_sh *control, unsigned slot, enum errand_kind kin
     int error = 0;
     buf_init(&text);
     users_path(asked, path);
-    if (!errand_take_text(slot, &text))
+    if (!master_request_take_text(slot, &text))
         error = errno;
-    else if (kind <= ERRAND_REWRITE_ALL && settings_text(asked, PARAM_ACLFILE)[0])
-        error = rewrite_config(control, o, asked, &(struct buf){0}, kind == ERRAND_REWRITE_ALL)
+    else if (kind <= MASTER_REQUEST_REWRITE_ALL && settings_text(asked, PARAM_ACLFILE)[0])
+        error = rewrite_config(
+                    control, o, asked, &(struct buf){0}, kind == MASTER_REQUEST_REWRITE_ALL)
             ?: rewrite_password(asked, &text);
-    else if (kind != ERRAND_LOAD_USERS && !is_newest(&text))
+    else if (kind != MASTER_REQUEST_LOAD_USERS && !is_newest(&text))
         error = 0;
-    else if (kind == ERRAND_REWRITE || kind == ERRAND_REWRITE_ALL)
-        error = rewrite_config(control, o, asked, &text, kind == ERRAND_REWRITE_ALL);
-    else if (kind == ERRAND_SAVE_USERS)
+    else if (kind == MASTER_REQUEST_REWRITE || kind == MASTER_REQUEST_REWRITE_ALL)
+        error = rewrite_config(control, o, asked, &text, kind == MASTER_REQUEST_REWRITE_ALL);
+    else if (kind == MASTER_REQUEST_SAVE_USERS)
         error = save_users(path, asked, &text);
     else if ((error = worker_requests_read_file(path, &text)) == 0) {
         users_decode_file(path, &text);
         carried_users_note(&text, users_all_channels(asked));
         if (users_file_warning()[0])
             log_warning("%s", users_file_warning());
-        error = errand_put_text(slot, buf_head(&text), buf_pending(&text)) ? 0 : errno;
+        error = master_request_put_text(slot, buf_head(&text), buf_pending(&text)) ? 0 : errno;
     }
     buf_destroy(&text);
     return error;
@@ -184,24 +185,24 @@ answer_free_disk(const struct control_sh *control, unsigned slot, const struct s
     const int n = stat(log, &log_folder) == 0 && log_folder.st_dev != folder.st_dev
         ? snprintf(text, sizeof text, "%lld %lld", free_bytes(dir, 0), free_bytes(log, replaced))
         : snprintf(text, sizeof text, "%lld", free_bytes(dir, replaced));
-    return errand_put_text(slot, text, (size_t)n) ? 0 : errno;
+    return master_request_put_text(slot, text, (size_t)n) ? 0 : errno;
 }
 
 static void
-log_file_request(enum errand_kind kind, int error, const char *path)
+log_file_request(enum master_request_kind kind, int error, const char *path)
 {
-    static const char *const names[] = {[ERRAND_REWRITE] = "CONFIG REWRITE",
-        [ERRAND_REWRITE_ALL] = "CONFIG REWRITE (all settings)",
-        [ERRAND_SAVE_USERS] = "ACL SAVE",
-        [ERRAND_LOAD_USERS] = "ACL LOAD"};
+    static const char *const names[] = {[MASTER_REQUEST_REWRITE] = "CONFIG REWRITE",
+        [MASTER_REQUEST_REWRITE_ALL] = "CONFIG REWRITE (all settings)",
+        [MASTER_REQUEST_SAVE_USERS] = "ACL SAVE",
+        [MASTER_REQUEST_LOAD_USERS] = "ACL LOAD"};
     if (error)
-        log_warning("%s failed: %s: %s%s", names[kind], path, errand_error_text(error),
+        log_warning("%s failed: %s: %s%s", names[kind], path, master_request_error_text(error),
             error == EBUSY
                 ? "; the file is a mount point and cannot be replaced: mount its directory instead"
                 : "");
     else
-        log_notice(
-            "%s: the file was %s", names[kind], kind == ERRAND_LOAD_USERS ? "read" : "written");
+        log_notice("%s: the file was %s", names[kind],
+            kind == MASTER_REQUEST_LOAD_USERS ? "read" : "written");
 }
 
 void
@@ -211,22 +212,23 @@ worker_requests_serve(
     for (unsigned slot = 0; slot < control->workers; slot++) {
         struct order_sh *order = order_of_worker(control, slot);
         struct order_last last = order_last(order);
-        enum errand_kind kind = (enum errand_kind)last.what;
+        enum master_request_kind kind = (enum master_request_kind)last.what;
         char path[USERS_PATH_MAX];
         if (!order_is_open(order))
             continue;
-        if (kind == ERRAND_FIND_HOST) {
+        if (kind == MASTER_REQUEST_FIND_HOST) {
             lookup_host(order, slot);
             continue;
         }
-        if (kind == ERRAND_FREE_DISK) {
+        if (kind == MASTER_REQUEST_FREE_DISK) {
             order_answer(order, last.number, (unsigned)answer_free_disk(control, slot, asked));
             continue;
         }
         int error = run_file_request(control, slot, kind, o, asked);
         carried_note(control);
         users_path(asked, path);
-        log_file_request(kind, error, kind <= ERRAND_REWRITE_ALL ? control->config_file : path);
+        log_file_request(
+            kind, error, kind <= MASTER_REQUEST_REWRITE_ALL ? control->config_file : path);
         order_answer(order, last.number, (unsigned)error);
     }
 }

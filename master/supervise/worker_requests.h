@@ -1,5 +1,5 @@
-/* worker_requests.h - carries out the workers' requests to the master (server/errand.h): CONFIG
- * REWRITE, ACL SAVE, ACL LOAD, host lookups and the free disk space.
+/* worker_requests.h - carries out the workers' requests to the master (server/master_request.h):
+ * CONFIG REWRITE, ACL SAVE, ACL LOAD, host lookups and the free disk space.
  *
  * Process: master. Locks: none. Fails: the worker gets an errno; the log has failures of the three
  * commands.

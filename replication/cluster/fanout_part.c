@@ -177,7 +177,7 @@ write_reply(const struct fanout_part *part, const struct buf *output, struct buf
 enum fanout_reply
 fanout_part_run(struct cmd *c, struct unpack head, struct unpack context, struct buf *reply)
 {
-    struct fanout_session *own = part_session_look(c->session, PART_cluster);
+    struct fanout_session *own = part_session_peek(c->session, PART_cluster);
     struct fanout_part part = {.context = context};
     struct buf output = {0}, keys = {0};
     struct resp_out *clients = c->out, out = *clients;

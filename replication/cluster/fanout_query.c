@@ -101,7 +101,7 @@ clear_round(struct round *r)
 void
 fanout_query_end(struct session *s)
 {
-    struct fanout_session *own = part_session_look(s, PART_cluster);
+    struct fanout_session *own = part_session_peek(s, PART_cluster);
     if (!own || !own->query)
         return;
     for (unsigned i = 0; i < FANOUT_ROUNDS; i++)

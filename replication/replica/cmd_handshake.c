@@ -45,7 +45,7 @@ struct link {
 static void
 end_session(struct engine *e, struct session *s)
 {
-    struct link *l = part_session_look(s, PART_replica_link);
+    struct link *l = part_session_peek(s, PART_replica_link);
     if (!l || !l->goes)
         return;
     l->goes = false;
@@ -63,7 +63,7 @@ const struct part part_replica_link = {.name = "replica_link",
 bool
 cmd_handshake_has_begun(const struct session *s)
 {
-    const struct link *l = part_session_look(s, PART_replica_link);
+    const struct link *l = part_session_peek(s, PART_replica_link);
     const struct sync_handoff *p = l ? &l->handoff : NULL;
     return l && (p->options != 0 || p->port != 0 || p->ip[0] || l->token != 0);
 }

@@ -40,7 +40,7 @@ unlink_wait(struct engine *e, const struct ack_wait *w)
 static void
 end_session(struct engine *e, struct session *s)
 {
-    const struct ack_wait *w = part_session_look(s, PART_replica_wait);
+    const struct ack_wait *w = part_session_peek(s, PART_replica_wait);
     if (w && w->session)
         unlink_wait(e, w);
 }
@@ -91,7 +91,7 @@ lacks_file(const struct engine *e, const struct ack_wait *w)
 static void
 end_wait(struct engine *e, struct session *s, struct resp_out *out)
 {
-    struct ack_wait *w = part_session_look(s, PART_replica_wait);
+    struct ack_wait *w = part_session_peek(s, PART_replica_wait);
     const struct acks n = count(e, s, w);
     if (lacks_file(e, w))
         resp_out_error(out, NO_FILE);
@@ -106,7 +106,7 @@ wait_on(struct cmd *c, const struct ack_wait *what)
 {
     struct engine *e = c->engine;
     struct replica_sh *r = replica_shared(e->control);
-    struct ack_wait *w = part_session_look(c->session, PART_replica_wait);
+    struct ack_wait *w = part_session_peek(c->session, PART_replica_wait);
     bool listed = w->session != NULL;
     struct ack_wait *next = listed ? w->next : e->ack_waits;
     *w = *what;

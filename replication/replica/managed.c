@@ -60,17 +60,17 @@ start(struct control_sh *c)
     atomic_store(&c->managed, (uint32_t)atomic_load(&m->on));
 }
 
-static const struct part_last lasts[] = {
-    {LAST_MANAGED, 0, offsetof(struct managed_sh, hold)},
-    {LAST_MANAGED_OTHERS, offsetof(struct managed_sh, others),
+static const struct part_carryover carryover[] = {
+    {CARRYOVER_MANAGED, 0, offsetof(struct managed_sh, hold)},
+    {CARRYOVER_MANAGED_OTHERS, offsetof(struct managed_sh, others),
         offsetof(struct managed_sh, leased_ns) - offsetof(struct managed_sh, others)},
-    {LAST_MANAGED_IN_SYNC, offsetof(struct managed_sh, awaited),
+    {CARRYOVER_MANAGED_IN_SYNC, offsetof(struct managed_sh, awaited),
         offsetof(struct awaited_sh, received)},
     {0},
 };
 
 const struct part part_managed = {.name = "managed",
-    .lasts = lasts,
+    .carryover = carryover,
     .shared = sizeof(struct managed_sh),
     .start = start};
 

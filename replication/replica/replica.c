@@ -322,16 +322,16 @@ replica_loaded(struct shm_region *region, unsigned rings)
 
 /* An upgrade leaves the stream's bytes in place; their spans identify them
  * (shm_stream_take_over). */
-static const struct part_last lasts[] = {RANGE(LAST_REPLICA_IDS, ids_now, wanted),
-    RANGE(LAST_REPLICA_WANTED, wanted, needed),
-    RANGE(LAST_REPLICA_ROLE, upstream.role_now, upstream.asked),
-    RANGE(LAST_REPLICA_APPLIED, upstream.applied, upstream.copy),
-    RANGE(LAST_REPLICA_LACKS_DB, upstream.lacks_db, upstream.divergences),
-    RANGE(LAST_REPLICA_HISTORY, history, downstream),
-    RANGE(LAST_REPLICA_STREAM, stream, stream.span), {0}};
+static const struct part_carryover carryover[] = {RANGE(CARRYOVER_REPLICA_IDS, ids_now, wanted),
+    RANGE(CARRYOVER_REPLICA_WANTED, wanted, needed),
+    RANGE(CARRYOVER_REPLICA_ROLE, upstream.role_now, upstream.asked),
+    RANGE(CARRYOVER_REPLICA_APPLIED, upstream.applied, upstream.copy),
+    RANGE(CARRYOVER_REPLICA_LACKS_DB, upstream.lacks_db, upstream.divergences),
+    RANGE(CARRYOVER_REPLICA_HISTORY, history, downstream),
+    RANGE(CARRYOVER_REPLICA_STREAM, stream, stream.span), {0}};
 
 const struct part part_replica = {.name = "replica",
-    .lasts = lasts,
+    .carryover = carryover,
     .shared = sizeof(struct replica_sh),
     .later = {offsetof(struct replica_sh, stream.span),
         sizeof(((struct replica_sh *)0)->stream.span)},

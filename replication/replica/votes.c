@@ -274,8 +274,8 @@ start(struct control_sh *c)
         atomic_store(&v->acked_ns, clock_boot_ns());
 }
 
-static const struct part_last lasts[] = {
-    {LAST_VOTES, 0, offsetof(struct votes_sh, closes)},
+static const struct part_carryover carryover[] = {
+    {CARRYOVER_VOTES, 0, offsetof(struct votes_sh, closes)},
     {0},
 };
 
@@ -285,7 +285,7 @@ struct votes_wait {
 
 const struct part part_votes = {.name = "votes",
     .session = sizeof(struct votes_wait),
-    .lasts = lasts,
+    .carryover = carryover,
     .shared = sizeof(struct votes_sh),
     .start = start};
 
@@ -497,7 +497,7 @@ lease_holds(const struct check_request *q)
 bool
 check_lease(const struct check_request *q)
 {
-    struct votes_wait *w = part_session_look(q->session, PART_votes);
+    struct votes_wait *w = part_session_peek(q->session, PART_votes);
     char missing[VOTES_WHY];
     if (!w || w->since_ms == 0)
         return false;

@@ -74,9 +74,9 @@ applier_prefetch(struct applier *a, const struct resp_request *q, int n)
     exec_ahead_add(e, &a->session, q, n);
     exec_ahead_prefetch(e);
     shm_epoch_leave(e->region, e->slot);
-    events_look(e); /* replicas send keyspace notifications too */
+    events_refresh(e); /* replicas send keyspace notifications too */
     /* eviction after a promotion counts these writes as accesses */
-    evict_look(e, (uint32_t)ev_now(a->r->loop));
+    evict_refresh(e, (uint32_t)ev_now(a->r->loop));
 }
 
 __attribute__((format(printf, 3, 4))) static enum applied
@@ -194,7 +194,7 @@ awaits_readers(struct applier *a)
         waiting_copy_unblock_all(e);
     a->marked = marked;
     a->mark_epoch = 0;
-    events_look(e);
+    events_refresh(e);
     return false;
 }
 

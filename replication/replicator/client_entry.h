@@ -10,7 +10,7 @@
 #include "replication/replicator/replicator.h"
 #include "runtime/call/session.h"
 
-/* flag: SESSION_FOLLOWER or SESSION_LEADER. The session supplies the rest: fd, id (0: assign a new
+/* flag: SESSION_REPLICA or SESSION_PRIMARY. The session supplies the rest: fd, id (0: assign a new
  * one), peer and local ("": read them from the socket). */
 void client_entry_begin(struct replicator *r, struct session *s, uint32_t flag);
 /* Records activity on the connection. */

@@ -596,7 +596,7 @@ downstream_begin(struct replicator *r, const struct sync_handoff *p, int fd)
     f->session = (struct session){.fd = fd, .id = p->number, .last_command = "psync"};
     memcpy(f->session.peer, p->peer, sizeof p->peer);
     memcpy(f->session.local, p->local, sizeof p->local);
-    client_entry_begin(r, &f->session, SESSION_FOLLOWER);
+    client_entry_begin(r, &f->session, SESSION_REPLICA);
     buf_init(&f->in);
     buf_init(&f->out);
     resp_parser_init(&f->parser);

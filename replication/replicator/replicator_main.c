@@ -123,7 +123,7 @@ on_cron(struct ev_loop *loop, ev_timer *t, int events)
     if (crons++ % USAGE_CRONS == 0)
         usage_publish(&r->engine);
     shm_ring_back_rest(&r->engine.tx, clock_ns());
-    sealed_look();
+    sealed_log_blocked();
     members_watch(r);
     role_close_clients(r);
     lease_watch(r);

@@ -185,7 +185,7 @@ on_connected(struct upstream *l)
     }
     upstream_set_state(l, UPSTREAM_HANDSHAKE);
     l->applier.session.fd = l->link.fd;
-    client_entry_begin(l->r, &l->applier.session, SESSION_LEADER);
+    client_entry_begin(l->r, &l->applier.session, SESSION_PRIMARY);
     if (config_yes(&l->r->engine, PARAM_TLS_REPLICATION) && !connect_secure(&l->link)) {
         upstream_back_off(l, "cannot set up TLS (tls-replication): %s", l->link.why);
         return;

@@ -15,9 +15,12 @@
 #include "runtime/value/type_field.h"
 #include "shm/tx/shm_recover.h"
 
-static const struct part_last lasts[] = {{LAST_USERS, 0, offsetof(struct acl_sh, swept)}, {0}};
+static const struct part_carryover carryover[] = {
+    {CARRYOVER_USERS, 0, offsetof(struct acl_sh, swept)}, {0}};
 
-const struct part part_acl = {.name = "acl", .shared = sizeof(struct acl_sh), .lasts = lasts};
+const struct part part_acl = {.name = "acl",
+    .shared = sizeof(struct acl_sh),
+    .carryover = carryover};
 
 void
 acl_store_begin(struct control_sh *c, bool upgraded, unsigned edits)

@@ -146,7 +146,7 @@ void
 acl_users_become(struct engine *e, struct session *s, struct acl_user *u)
 {
     struct acl_user *was = s->user;
-    bool *unchecked = part_session_look(s, PART_acl_users); /* each subscriber has one */
+    bool *unchecked = part_session_peek(s, PART_acl_users); /* each subscriber has one */
     if (unchecked && u != was && session_listens(s))
         *unchecked = true;
     s->user = u;
@@ -163,7 +163,7 @@ acl_users_renew(struct engine *e, struct session *s)
     bool is_he = u && (!was || was->id == u->id);
     /* A user who has not changed is the same object. The check costs channels times rules, so it
      * is left out then, unless the client may have subscribed under an earlier login. */
-    bool *unchecked = part_session_look(s, PART_acl_users);
+    bool *unchecked = part_session_peek(s, PART_acl_users);
     const bool checks = was && (u != was || (unchecked && *unchecked));
     if (!is_he || (checks && !parts_session_permitted(s, u))) {
         acl_users_drop(e, u);

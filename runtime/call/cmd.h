@@ -61,7 +61,7 @@ enum cmd_popped {
     CMD_POPPED_IS_BACK, /* it has been put back (worker/inbox.h) */
 };
 
-/* The progress of cmd_prepare; private to runtime/long/prepared.c and exec_way.c. */
+/* The progress of cmd_prepare; private to runtime/long/prepared.c and exec_dispatch.c. */
 enum cmd_prepared { CMD_PREPARED_NOTHING, CMD_PREPARED_WANTED, CMD_PREPARED_READY };
 
 struct cmd {

@@ -54,7 +54,7 @@ enum command_flag {
  * Work that depends on the arguments alone needs no flag: see cmd_prepare. */
 #define CMD_READS_FIRST CMD_OWN_FLAG(0)
 /* It changes neither its session nor what decides whether requests may run. */
-#define CMD_SAYS_ONLY CMD_OWN_FLAG(1)
+#define CMD_REPLIES_ONLY CMD_OWN_FLAG(1)
 /* It answers from data that its keys do not name. */
 #define CMD_SEES_MORE CMD_OWN_FLAG(2)
 /* It is not a writing command, but it publishes something, or may write after all (a script). */
@@ -62,7 +62,7 @@ enum command_flag {
 /* A client that is subscribed in RESP2 may send it. */
 #define CMD_WHILE_LISTENING CMD_OWN_FLAG(4)
 /* It is refused like a writing command while files cannot be written, so health checks notice. */
-#define CMD_TELLS_FAULTS CMD_OWN_FLAG(5)
+#define CMD_REPORTS_FAULTS CMD_OWN_FLAG(5)
 /* A setting decides who may use it (protected.c). */
 #define CMD_PROTECTED CMD_OWN_FLAG(6)
 /* The server's log records who ran it (admin_log.h). */
@@ -131,7 +131,7 @@ enum command_in_multi {
     IN_MULTI_QUEUED,
     /* after the commit, because it waits for other processes, or notifies them in a transaction of
      * its own */
-    IN_MULTI_BEHIND,
+    IN_MULTI_AFTER_COMMIT,
     IN_MULTI_NOW,  /* it is not queued, but runs at once */
     IN_MULTI_EXEC, /* EXEC itself: likewise, and it also has the flags of the queued commands */
 };
@@ -323,7 +323,7 @@ struct command_row {
         .flags = (what), .begin = KEY_BEGIN_INDEX, .index = (at), .find = KEY_FIND_KEYNUM,         \
         .first = 1, .step = 1, __VA_ARGS__                                                         \
     }
-#define KEY_BEHIND(word, from, what)                                                               \
+#define KEY_AFTER_KEYWORD(word, from, what)                                                        \
     {                                                                                              \
         .flags = (what), .begin = KEY_BEGIN_KEYWORD, .keyword = (word), .index = (from),           \
         .find = KEY_FIND_RANGE, .step = 1                                                          \
@@ -375,17 +375,17 @@ command_takes(const struct command_row *row, int argc)
 /* Does EXEC run it only after the commit? Administrative commands may have to wait for other
  * processes. */
 static inline bool
-command_runs_behind(const struct command_row *row)
+command_runs_after_commit(const struct command_row *row)
 {
     bool administration = (row->flags & CMD_ADMIN) && !(row->flags & (CMD_WRITE | CMD_READONLY));
-    return administration || row->in_multi == IN_MULTI_BEHIND;
+    return administration || row->in_multi == IN_MULTI_AFTER_COMMIT;
 }
 
 /* Must a transaction or script that rolls back on an error refuse it? */
 static inline bool
 command_is_irreversible(const struct command_row *row)
 {
-    return (row->flags & CMD_IRREVERSIBLE) || command_runs_behind(row);
+    return (row->flags & CMD_IRREVERSIBLE) || command_runs_after_commit(row);
 }
 
 #endif

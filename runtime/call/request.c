@@ -30,7 +30,7 @@ request_id(struct engine *e)
 }
 
 void
-request_tell(void *arg, struct log_record *r)
+request_add_log_context(void *arg, struct log_record *r)
 {
     struct engine *e = arg;
     const struct request_now *now = &e->exec.request.now;

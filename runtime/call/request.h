@@ -77,6 +77,6 @@ void request_take_up(struct engine *e, const struct request_now *r);
 /* Returns the request's id, and draws one if it has none. */
 uint64_t request_id(struct engine *e);
 /* Adds the client, request and trace ids to a log line (log_set_context). `arg` is the engine. */
-void request_tell(void *arg, struct log_record *r);
+void request_add_log_context(void *arg, struct log_record *r);
 
 #endif

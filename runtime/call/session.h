@@ -62,8 +62,8 @@ enum session_flag {
     SESSION_REDIRECT_BROKEN = 1 << 19,
     SESSION_HEARS = 1 << 20,     /* some client has ever redirected to it */
     SESSION_WAITS = 1 << 21,     /* blocked: its last command has no reply yet (waiting.h) */
-    SESSION_FOLLOWER = 1 << 22,  /* in the replicator: a replica of this server */
-    SESSION_LEADER = 1 << 23,    /* in the replicator: this server's primary */
+    SESSION_REPLICA = 1 << 22,   /* in the replicator: a replica of this server */
+    SESSION_PRIMARY = 1 << 23,   /* in the replicator: this server's primary */
     SESSION_TLS = 1 << 24,       /* came over TLS */
     SESSION_ASKING = 1 << 25,    /* the next request may be for a slot that is moving here */
     SESSION_OPEN_SLOT = 1 << 26, /* the running request is for a slot that moves (exec_slots.h) */
@@ -82,7 +82,7 @@ enum session_end {
     SESSION_END_HTTP,   /* it has sent an HTTP request */
     SESSION_END_USER,   /* its user is gone, or may no longer do what the client does */
     SESSION_END_BEHIND, /* it reads MONITOR's lines too slowly */
-    SESSION_END_TOLD,   /* the reason is in the log already */
+    SESSION_END_LOGGED, /* the reason is in the log already */
 };
 
 #define SESSION_NAME_MAX 1024

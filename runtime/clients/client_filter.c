@@ -204,9 +204,9 @@ fits_type(const struct client_condition *k, const struct client_sh *v, int64_t n
 {
     enum client_type own = TYPE_NORMAL;
     (void)now_ms;
-    if (v->flags & SESSION_LEADER)
+    if (v->flags & SESSION_PRIMARY)
         own = TYPE_LEADER;
-    else if (v->flags & SESSION_FOLLOWER)
+    else if (v->flags & SESSION_REPLICA)
         own = TYPE_FOLLOWER;
     else if (v->listens[0] | v->listens[1] | v->listens[2])
         own = TYPE_PUBSUB;

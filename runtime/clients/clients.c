@@ -221,11 +221,11 @@ clients_update(struct engine *e, struct session *s)
     r->memory = s->memory;
     put_text(r->command, sizeof r->command, s->last_command ? s->last_command : "NULL");
     put_text(r->user, sizeof r->user,
-        s->user                         ? s->user->name
-            : s->flags & SESSION_LEADER ? "(superuser)"
-                                        : ACL_DEFAULT);
+        s->user                          ? s->user->name
+            : s->flags & SESSION_PRIMARY ? "(superuser)"
+                                         : ACL_DEFAULT);
     put_text(r->name, sizeof r->name, s->name);
-    parts_session_tell(s, r->more, sizeof r->more);
+    parts_session_describe(s, r->more, sizeof r->more);
     end_change(r);
 }
 
@@ -454,9 +454,9 @@ void
 clients_flags(const struct client_sh *c, char flags[CLIENTS_FLAGS_MAX])
 {
     char *f = flags;
-    if (c->flags & SESSION_FOLLOWER)
+    if (c->flags & SESSION_REPLICA)
         *f++ = 'S';
-    if (c->flags & SESSION_LEADER)
+    if (c->flags & SESSION_PRIMARY)
         *f++ = 'M';
     if (c->flags & SESSION_MONITOR)
         *f++ = 'O';
@@ -480,7 +480,7 @@ clients_flags(const struct client_sh *c, char flags[CLIENTS_FLAGS_MAX])
         *f++ = 'r';
     if (c->flags & SESSION_NO_EVICT)
         *f++ = 'e';
-    if ((c->flags & (SESSION_NO_TOUCH | SESSION_LEADER)) == SESSION_NO_TOUCH)
+    if ((c->flags & (SESSION_NO_TOUCH | SESSION_PRIMARY)) == SESSION_NO_TOUCH)
         *f++ = 'T';
     if (f == flags)
         *f++ = 'N';

@@ -58,7 +58,7 @@ static size_t
 describe_session(const struct session *s, char *to, size_t room)
 {
     static const struct client_options nothing;
-    const struct client_options *self = part_session_look(s, PART_self);
+    const struct client_options *self = part_session_peek(s, PART_self);
     return format_options(self ? self : &nothing, to, room);
 }
 
@@ -93,7 +93,7 @@ save_setinfo(struct resp_out *out, const char *what, const char *value)
 void
 cmd_client_options_save(const struct session *s, struct resp_out *out)
 {
-    const struct client_options *self = part_session_look(s, PART_self);
+    const struct client_options *self = part_session_peek(s, PART_self);
     if (self) {
         save_setinfo(out, "LIB-NAME", self->library);
         save_setinfo(out, "LIB-VER", self->version);
@@ -172,14 +172,14 @@ reset_session(struct engine *e, struct session *s)
 
 const struct part part_self = {.name = "self",
     .session = sizeof(struct client_options),
-    .session_tell = describe_session,
+    .session_describe = describe_session,
     .session_end = end_session,
     .session_reset = reset_session};
 
 bool
 cmd_client_options_is_redirected(const struct session *s)
 {
-    const struct client_options *self = part_session_look(s, PART_self);
+    const struct client_options *self = part_session_peek(s, PART_self);
     return self && self->redirected;
 }
 

@@ -27,8 +27,8 @@
 #include "runtime/exec/exec_refuse.h"
 #include "runtime/exec/exec_savepoint.h"
 #include "runtime/exec/exec_slots.h"
-#include "runtime/exec/exec_way.h"
-#include "runtime/exec/looks.h"
+#include "runtime/exec/exec_dispatch.h"
+#include "runtime/exec/lookup_counts.h"
 #include "runtime/exec/multi.h"
 #include "runtime/connections/conn_table.h"
 #include "runtime/config/redis_version.h"
@@ -74,7 +74,7 @@ cmd_discard(struct cmd *c)
 static bool
 has_work_after_commit(const struct command_row *row)
 {
-    return command_runs_behind(row) || row->finish;
+    return command_runs_after_commit(row) || row->finish;
 }
 
 static bool
@@ -86,7 +86,7 @@ expect_all(struct exec_block *b, struct multi *m)
         struct multi_command *q = &m->command[i];
         q->behind = has_work_after_commit(q->row);
         m->parted |= q->behind;
-        if (!command_runs_behind(q->row) && !exec_block_expect(b, q->row, q->argc, q->argv))
+        if (!command_runs_after_commit(q->row) && !exec_block_expect(b, q->row, q->argc, q->argv))
             return false;
     }
     return true;
@@ -112,7 +112,7 @@ run_all(struct exec_block *b, struct multi *m)
     for (int i = 0; i < m->count && !m->failed; i++) {
         struct multi_command *q = &m->command[i];
         struct resp_out out = reply_of(outer, q);
-        if (command_runs_behind(q->row))
+        if (command_runs_after_commit(q->row))
             continue;
         if (exec_timer_is_due(&timer, from) && exec_offload_slow(outer, &timer))
             return;
@@ -208,7 +208,7 @@ account_all(struct cmd *c, struct multi *m)
             .session = c->session,
             .engine = c->engine,
             .tx = c->tx};
-        if (!command_runs_behind(q->row))
+        if (!command_runs_after_commit(q->row))
             account_inside(c->engine, &inner, q->reply_at, q->ns);
     }
 }
@@ -247,7 +247,7 @@ run_transaction(struct cmd *c, struct multi *m)
     unsigned db = s->db;
     int resp = s->resp;
     uint64_t flags = s->flags;
-    const struct looks looks = looks_so_far(c->engine);
+    const struct lookup_counts looks = lookup_counts_save(c->engine);
     struct exec_block b;
     exec_block_init(&b, c);
     if (!expect_all(&b, m)) {
@@ -264,15 +264,15 @@ run_transaction(struct cmd *c, struct multi *m)
     cmd_leave_read(c);
     m->moved = s->db != db || s->resp != resp || s->flags != flags || s->user != user;
     if (c->tx->active || c->tx->want != SHM_WANT_NOTHING) /* else none of them needed data */
-        exec_way_end(c, mark);
+        exec_dispatch_end(c, mark);
     bool done = c->tx->want == SHM_WANT_NOTHING;
     if (done) {
         watch_done(c->engine, s);
         acl_users_drop(c->engine, user);
         return true;
     }
-    c->again = exec_way_comes_again(c->tx);
-    looks_forget(c->engine, &looks);
+    c->again = exec_dispatch_must_retry(c->tx);
+    lookup_counts_restore(c->engine, &looks);
     s->db = db; /* SELECT, HELLO and AUTH are undone too */
     s->resp = resp;
     acl_users_become(c->engine, s, user);
@@ -288,7 +288,7 @@ finish_one(struct cmd *c, struct multi_command *q)
 {
     struct resp_out out = reply_of(c, q);
     struct cmd inner = cmd_of(c->engine, c->session, q->row, q->argc, q->argv, &out);
-    if (!command_runs_behind(q->row)) {
+    if (!command_runs_after_commit(q->row)) {
         c->again = !q->row->finish(&inner);
         return !c->again;
     }
@@ -298,7 +298,7 @@ finish_one(struct cmd *c, struct multi_command *q)
         return true;
     q->row->run(&inner);
     if (c->tx->want != SHM_WANT_NOTHING)
-        inner.again = exec_way_end(&inner, 0) == EXEC_AGAIN;
+        inner.again = exec_dispatch_end(&inner, 0) == EXEC_AGAIN;
     c->tx->want = SHM_WANT_NOTHING;
     c->again = inner.again;
     if (!c->again)

@@ -215,7 +215,7 @@ has_memory_for_copy(struct cmd *c, enum channels_kind kind)
     struct engine *e = c->engine;
     const int64_t cushion = reserve_cushion(e->control);
     const size_t len = cmd_arg_len(c, 2);
-    return len <= (size_t)cushion || (c->session->flags & SESSION_LEADER) ||
+    return len <= (size_t)cushion || (c->session->flags & SESSION_PRIMARY) ||
         publish_count(e, kind, cmd_arg(c, 1), cmd_arg_len(c, 1)) == 0 ||
         reserve_claim(e, len, cushion);
 }

@@ -219,7 +219,7 @@ await_others(struct cmd *c)
     if (!cmd_await_others(c))
         return;
     /* Other workers see it at their next batch; this one is in the middle of a batch. */
-    events_look(c->engine);
+    events_refresh(c->engine);
     resp_out_ok(c->out);
 }
 

@@ -45,13 +45,13 @@ const struct command_row command_rows_pubsub[] = {
     {.name = "psubscribe", .run = cmd_psubscribe, .arity = -2,
         .flags = CMD_PUBSUB | CMD_NOSCRIPT | CMD_LOADING | CMD_STALE |
             CMD_WHILE_LISTENING,
-        .in_multi = IN_MULTI_BEHIND, .channels = CHANNEL_ARGS_PATTERNS,
+        .in_multi = IN_MULTI_AFTER_COMMIT, .channels = CHANNEL_ARGS_PATTERNS,
         .group = "pubsub", .since = "2.0.0", .complexity = "O(N) for N patterns",
         .summary = "Subscribes to channels that match patterns.",
         ARGS(ARG("pattern", BLOCK, .flags = ARG_MULTIPLE, ARGS(ARG("pattern", PATTERN))))},
     {.name = "publish", .run = cmd_publish, .arity = 3,
         .flags = CMD_PUBSUB | CMD_LOADING | CMD_STALE | CMD_FAST | CMD_MAY_REPLICATE |
-            CMD_SAYS_ONLY,
+            CMD_REPLIES_ONLY,
         .channels = CHANNEL_ARGS_FIRST,
         .group = "pubsub", .since = "2.0.0",
         .complexity = "O(N+M) for N subscribers of the channel and M patterns of all clients",
@@ -63,7 +63,7 @@ const struct command_row command_rows_pubsub[] = {
     {.name = "punsubscribe", .run = cmd_punsubscribe, .arity = -1,
         .flags = CMD_PUBSUB | CMD_NOSCRIPT | CMD_LOADING | CMD_STALE |
             CMD_WHILE_LISTENING,
-        .in_multi = IN_MULTI_BEHIND,
+        .in_multi = IN_MULTI_AFTER_COMMIT,
         .group = "pubsub", .since = "2.0.0", .complexity = "O(N) for N patterns",
         .summary = "Unsubscribes from the given patterns, or from all.",
         ARGS(ARG("pattern", PATTERN, .flags = ARG_OPTIONAL | ARG_MULTIPLE))},
@@ -77,21 +77,21 @@ const struct command_row command_rows_pubsub[] = {
     {.name = "ssubscribe", .run = cmd_ssubscribe, .arity = -2,
         .flags = CMD_PUBSUB | CMD_NOSCRIPT | CMD_LOADING | CMD_STALE | CMD_NOT_KEYS |
             CMD_WHILE_LISTENING,
-        .in_multi = IN_MULTI_BEHIND, .channels = CHANNEL_ARGS_ALL,
+        .in_multi = IN_MULTI_AFTER_COMMIT, .channels = CHANNEL_ARGS_ALL,
         .group = "pubsub", .since = "7.0.0", .complexity = "O(N) for N shard channels",
         .summary = "Subscribes to shard channels.", KEYS_RANGE(1, -1, 1, KEY_NOT_KEY),
         ARGS(ARG("shardchannel", STRING, .flags = ARG_MULTIPLE))},
     {.name = "subscribe", .run = cmd_subscribe, .arity = -2,
         .flags = CMD_PUBSUB | CMD_NOSCRIPT | CMD_LOADING | CMD_STALE |
             CMD_WHILE_LISTENING,
-        .in_multi = IN_MULTI_BEHIND, .channels = CHANNEL_ARGS_ALL,
+        .in_multi = IN_MULTI_AFTER_COMMIT, .channels = CHANNEL_ARGS_ALL,
         .group = "pubsub", .since = "2.0.0", .complexity = "O(N) for N channels",
         .summary = "Subscribes to channels.",
         ARGS(ARG("channel", STRING, .flags = ARG_MULTIPLE))},
     {.name = "sunsubscribe", .run = cmd_sunsubscribe, .arity = -1,
         .flags = CMD_PUBSUB | CMD_NOSCRIPT | CMD_LOADING | CMD_STALE | CMD_NOT_KEYS |
             CMD_WHILE_LISTENING,
-        .in_multi = IN_MULTI_BEHIND,
+        .in_multi = IN_MULTI_AFTER_COMMIT,
         .group = "pubsub", .since = "7.0.0", .complexity = "O(N) for N shard channels",
         .summary = "Unsubscribes from the given shard channels, or from all.",
         KEYS_RANGE(1, -1, 1, KEY_NOT_KEY),
@@ -99,7 +99,7 @@ const struct command_row command_rows_pubsub[] = {
     {.name = "unsubscribe", .run = cmd_unsubscribe, .arity = -1,
         .flags = CMD_PUBSUB | CMD_NOSCRIPT | CMD_LOADING | CMD_STALE |
             CMD_WHILE_LISTENING,
-        .in_multi = IN_MULTI_BEHIND,
+        .in_multi = IN_MULTI_AFTER_COMMIT,
         .group = "pubsub", .since = "2.0.0", .complexity = "O(N) for N channels",
         .summary = "Unsubscribes from the given channels, or from all.",
         ARGS(ARG("channel", STRING, .flags = ARG_OPTIONAL | ARG_MULTIPLE))},

@@ -173,7 +173,7 @@ set_wanted(struct engine *e, struct topic *t, uint32_t wanted)
 static size_t *
 names_of(const struct session *s)
 {
-    return part_session_look(s, PART_subscriptions);
+    return part_session_peek(s, PART_subscriptions);
 }
 
 /* Not linked yet: it gets no messages. */

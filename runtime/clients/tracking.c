@@ -107,7 +107,7 @@ invalidate_key(struct engine *e, struct cached_key *k, const struct mail_changed
         else
             tracking_push(e, s, buf_head(&b), buf_pending(&b));
     }
-    cached_told(e, k, kept);
+    cached_forget_clients(e, k, kept);
     buf_destroy(&b);
 }
 
@@ -292,7 +292,7 @@ flags_of(const struct resp_arg *word)
 bool
 tracking_resume(struct engine *e, struct session *s, int argc, const struct resp_arg *argv)
 {
-    bool known = interest_is_told(e);
+    bool known = interest_is_tracking(e);
     if (argc < SAVED_WORDS || !tracking_begin(e, s, flags_of(&argv[SAVED_FLAGS])))
         return false;
     s->redirect = number_of(&argv[SAVED_REDIRECT]);

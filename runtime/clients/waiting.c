@@ -305,7 +305,7 @@ waiting_look(struct engine *e, struct session *s)
     if (!own_write_begin(&c, e, shards, n, LOOK_PATIENCE_US))
         return;
     for (unsigned i = 0; i < keys->count; i++)
-        serve_note_look(e, shm_region_shard(e->region, keys->key[i].position), keys->key[i].db,
+        serve_note_recheck(e, shm_region_shard(e->region, keys->key[i].position), keys->key[i].db,
             keys->key[i].position, keys->id);
     own_write_commit(&c);
 }
@@ -483,7 +483,7 @@ waiting_has_gone(const struct session *s)
 uint64_t
 waiting_name_in_message(const char *bytes, bool *comes_back)
 {
-    struct wait_letter head;
+    struct wait_message head;
     memcpy(&head, bytes, sizeof head);
     *comes_back = head.popped != CMD_POPPED_NOTHING;
     return wait_name(head.number, head.cell);
@@ -491,14 +491,14 @@ waiting_name_in_message(const char *bytes, bool *comes_back)
 
 /* The client that this message is for; NULL: it has left. */
 static struct session *
-receiver_of(const struct engine *e, const struct wait_letter *head)
+receiver_of(const struct engine *e, const struct wait_message *head)
 {
     struct session *s = e->exec.waiters ? e->exec.waiters[head->cell] : NULL;
     return s && s->waiting->number == head->number ? s : NULL;
 }
 
 static bool
-has_left(const struct engine *e, const struct wait_letter *head)
+has_left(const struct engine *e, const struct wait_message *head)
 {
     const struct session *s = receiver_of(e, head);
     return !s || (!head->unblocked && waiting_has_gone(s));
@@ -507,7 +507,7 @@ has_left(const struct engine *e, const struct wait_letter *head)
 bool
 waiting_must_put_back(const struct engine *e, const char *bytes)
 {
-    struct wait_letter head;
+    struct wait_message head;
     memcpy(&head, bytes, sizeof head);
     return head.popped != CMD_POPPED_NOTHING && head.popped != CMD_POPPED_IS_BACK &&
         has_left(e, &head);
@@ -516,7 +516,7 @@ waiting_must_put_back(const struct engine *e, const char *bytes)
 void
 waiting_take_back(struct engine *e, const char *bytes, size_t len, uint64_t place)
 {
-    struct wait_letter head;
+    struct wait_message head;
     memcpy(&head, bytes, sizeof head);
     undelivered_keep(e, head.popped, head.db, place, bytes + sizeof head, len - sizeof head);
 }
@@ -524,7 +524,7 @@ waiting_take_back(struct engine *e, const char *bytes, size_t len, uint64_t plac
 static void
 deliver_reply(struct engine *e, const char *bytes, size_t len, bool gone)
 {
-    struct wait_letter head;
+    struct wait_message head;
     memcpy(&head, bytes, sizeof head);
     struct session *s = receiver_of(e, &head);
     if (gone)
@@ -542,7 +542,7 @@ deliver_reply(struct engine *e, const char *bytes, size_t len, bool gone)
     }
     observing_end(e, free_wait(e, s));
     if (gone) {
-        s->end = SESSION_END_TOLD; /* it left or was killed: the log has no line for that */
+        s->end = SESSION_END_LOGGED; /* it left or was killed: the log has no line for that */
         s->flags |= SESSION_CLOSE_NOW;
     }
     s->popped = gone ? CMD_POPPED_NOTHING : (uint8_t)head.popped;
@@ -553,7 +553,7 @@ deliver_reply(struct engine *e, const char *bytes, size_t len, bool gone)
 bool
 waiting_deliver_if_there(struct engine *e, const char *bytes, size_t len)
 {
-    struct wait_letter head;
+    struct wait_message head;
     memcpy(&head, bytes, sizeof head);
     if (has_left(e, &head))
         return false;
@@ -610,7 +610,7 @@ bool
 waiting_unblock(struct cmd *c, unsigned worker, uint64_t wait, bool error)
 {
     struct engine *e = c->engine;
-    const struct wait_letter head = {.number = wait / WAIT_MOST,
+    const struct wait_message head = {.number = wait / WAIT_MOST,
         .cell = (uint32_t)(wait % WAIT_MOST),
         .unblocked = error ? WAIT_UNBLOCKED_ERROR : WAIT_UNBLOCKED_TIMEOUT};
     if ((!c->tx->active && !shm_tx_begin(c->tx)) || !channels_enter(e) ||

@@ -1,5 +1,5 @@
 /* conn_mark.h - describes the running request, so that its commit can note it for a successor
- * (exec/exec_way.c). conn_table.h explains the positions.
+ * (exec/exec_dispatch.c). conn_table.h explains the positions.
  *
  * Each process has one, as it has one connection table. Private memory. Process: workers.
  */

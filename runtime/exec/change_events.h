@@ -1,6 +1,6 @@
 /* change_events.h - collects the events of a transaction that the rules of change-stream cover.
  *
- *     change_events_look        between transactions: reads the rules
+ *     change_events_refresh        between transactions: reads the rules
  *     change_events_note        from keyspace_event: adds to a list in private memory
  *     change_events_write       last before the commit: takes the streams' shards, and has
  *                               command/change_stream.c turn the list into entries
@@ -76,12 +76,12 @@ change_events_are_on(const struct engine *e)
     return __builtin_expect(e->exec.events & EVENTS_STREAMED, 0);
 }
 
-/* Only for change_events_look. */
+/* Only for change_events_refresh. */
 void change_events_read_rules(struct engine *e);
 /* Updates the rules and change_events_are_on. May take CONFIG. A process that holds locks
  * keeps the rules that it has. */
 static inline void
-change_events_look(struct engine *e)
+change_events_refresh(struct engine *e)
 {
     if (__builtin_expect(config_number(e, PARAM_CHANGE_STREAM) != 0, 0) || change_events_are_on(e))
         change_events_read_rules(e);

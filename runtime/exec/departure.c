@@ -88,7 +88,7 @@ forget_abandoned(const struct engine *e, struct departure_sh *t)
 }
 
 void
-departure_look(struct engine *e)
+departure_tick(struct engine *e)
 {
     struct departure_sh *t = table_of(e->control, e->slot);
     uint32_t left = atomic_load(&t->left);

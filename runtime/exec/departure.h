@@ -35,7 +35,7 @@
 #include "runtime/server/engine.h"
 
 #define DEPARTURE_MAX 256u /* keys that a process sends at a time */
-#define DEPARTURE_LEFT 50  /* calls of departure_look until abandoned keys are forgotten */
+#define DEPARTURE_LEFT 50  /* calls of departure_tick until abandoned keys are forgotten */
 /* from a client's redirection to this node until its request arrives */
 #define DEPARTURE_BACK_MS 1000
 #define DEPARTURE_PLACES 4096u /* hash buckets for keys that went back */
@@ -58,7 +58,7 @@ struct departure_back_sh {
 void departure_start(struct control_sh *c);
 void departure_inherit(struct engine *e);
 /* Its callbacks for a worker's regular work and exit. */
-void departure_look(struct engine *e);
+void departure_tick(struct engine *e);
 void departure_close(struct engine *e);
 
 /* Is the key abandoned: has its sender died, and has nobody taken it over? The other server may

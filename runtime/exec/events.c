@@ -17,15 +17,15 @@
 /* ---- publishing ------------------------------------------------------------------------------ */
 
 void
-events_look(struct engine *e)
+events_refresh(struct engine *e)
 {
     int64_t events = config_number(e, PARAM_NOTIFY_KEYSPACE_EVENTS);
     e->exec.events = e->exec.events_always;
     if (__builtin_expect(events & (EVENTS_BY_KEY | EVENTS_BY_EVENT | EVENTS_FIELDS), 0) &&
         !restoring_is_marked(e->control))
         e->exec.events |= (uint32_t)events;
-    change_events_look(e);
-    ttl_rule_look(e);
+    change_events_refresh(e);
+    ttl_rule_refresh(e);
     if (interest_any(e->control))
         e->exec.events |= EVENTS_TRACKED;
 }
@@ -46,7 +46,7 @@ post_event(
 }
 
 void
-events_tell(struct engine *e, unsigned db, const char *key, size_t klen, const char *event)
+events_publish(struct engine *e, unsigned db, const char *key, size_t klen, const char *event)
 {
     char head[CHANNEL_HEAD_MAX];
     /* A writer changes the key and then checks for subscribers; a subscriber registers in the

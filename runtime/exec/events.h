@@ -8,7 +8,7 @@
  *
  * keyspace_changed (keyspace.h) creates the events. They are posted in the command's own
  * transaction (publish.h), in the order in which things happened, so they are sent if and only if
- * it commits. A reading command's misses are published right after it (late.h).
+ * it commits. A reading command's misses are published right after it (after_read.h).
  *
  * While no class is enabled, an event costs one load of a private word (exec_state.events), which
  * each batch updates from the parameter.
@@ -27,8 +27,8 @@
 struct engine;
 
 /* Updates exec_state.events from the parameters. */
-void events_look(struct engine *e);
+void events_refresh(struct engine *e);
 /* Publishes an event of an enabled class, in the running transaction. */
-void events_tell(struct engine *e, unsigned db, const char *key, size_t klen, const char *event);
+void events_publish(struct engine *e, unsigned db, const char *key, size_t klen, const char *event);
 
 #endif

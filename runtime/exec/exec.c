@@ -1,8 +1,8 @@
 /* exec.c - takes a parsed request through its steps to the reply (see exec.h).
  *
  * Each step is a module: prefetching (exec_ahead.h), the checks (exec_refuse.h), finding the keys
- * (exec_keys.h), and locking and running (exec_way.h). This file calls them in order. It records
- * statistics for a client's request, but not for a replayed command.
+ * (exec_keys.h), and locking and running (exec_dispatch.h). This file calls them in order. It
+ * records statistics for a client's request, but not for a replayed command.
  *
  * Process: workers, loaders. Locks: holds none before and after.
  */
@@ -17,8 +17,8 @@
 #include "runtime/exec/exec_keys.h"
 #include "runtime/exec/exec_refuse.h"
 #include "runtime/exec/exec_slots.h"
-#include "runtime/exec/exec_way.h"
-#include "runtime/exec/late.h"
+#include "runtime/exec/exec_dispatch.h"
+#include "runtime/exec/after_read.h"
 #include "runtime/exec/multi.h"
 #include "runtime/exec/replay.h"
 #include "runtime/exec/sampling.h"
@@ -38,7 +38,7 @@ run_tracked_or_moving(struct cmd *c)
     if (s->flags & SESSION_TRACKING)
         cached_note(c);
     if (!(s->flags & SESSION_OPEN_SLOT))
-        return exec_way(c);
+        return exec_dispatch(c);
     enum exec_result result = exec_slots_run(c);
     s->flags &= ~(uint64_t)SESSION_OPEN_SLOT;
     return result;
@@ -51,7 +51,7 @@ find_keys_and_run(struct cmd *c)
     if (exec_find_keys(c, c->ahead ? c->ahead->position : 0)) {
         if (__builtin_expect(c->session->flags & (SESSION_TRACKING | SESSION_OPEN_SLOT), 0))
             return run_tracked_or_moving(c);
-        return exec_way(c);
+        return exec_dispatch(c);
     }
     refusals_count(c->engine->region, REFUSAL_PROCESS);
     resp_out_error(c->out, EXEC_OOM_TEXT);
@@ -117,7 +117,7 @@ name_wait_event(struct engine *e)
         [SHM_WANT_SHARDS] = WAIT_LOCK,
         [SHM_WANT_OFFLOAD] = WAIT_OFFLOAD};
     if (e->exec.wait == WAIT_NONE)
-        e->exec.wait = exec_way_comes_again(&e->tx) ? event_of[e->tx.want] : WAIT_COMMAND;
+        e->exec.wait = exec_dispatch_must_retry(&e->tx) ? event_of[e->tx.want] : WAIT_COMMAND;
 }
 
 static enum exec_result
@@ -152,10 +152,10 @@ run_request(struct engine *e, struct session *s, int argc, const struct resp_arg
     }
     x->commands++;
     PROBE_1(command__done, row->name);
-    if (late_has(e))
-        late_do(e);
+    if (after_read_is_pending(e))
+        after_read_run(e);
     if (__builtin_expect(s->flags & SESSION_CACHING, 0))
-        cached_noted(&c);
+        cached_end_command(&c);
     if (__builtin_expect(notes, 0))
         delay_reply(&c, mark);
     account_end(e, &c, mark, ahead && ahead->alike);
@@ -234,7 +234,7 @@ load_with_all_shards(struct cmd *c)
     for (unsigned shard = 0; shard < c->engine->region->nshards; shard++)
         x->more_shards[shard / 64] |= 1ull << (shard % 64);
     x->needs_more = true;
-    enum exec_result result = exec_way(c);
+    enum exec_result result = exec_dispatch(c);
     memset(x->more_shards, 0, sizeof x->more_shards);
     x->needs_more = false;
     return result;
@@ -246,7 +246,7 @@ exec_replay(struct cmd *c)
     enum exec_result result = (c->row->flags & (CMD_FOLLOWS_LINKS | CMD_NO_MANDATORY_KEYS)) &&
             c->tx->bare
         ? load_with_all_shards(c)
-        : exec_way(c);
+        : exec_dispatch(c);
     if (c->session->short_ns && result != EXEC_AGAIN)
         room_command_end(c->engine, c->session);
     /* a primary's stream keeps its ticket for the next command (applier_yield) */

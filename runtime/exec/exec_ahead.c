@@ -32,11 +32,11 @@ exec_ahead_begin(struct engine *e)
         return; /* a batch is under way */
     exec_ahead_forget(e);
     persist_look(e);
-    events_look(e);
+    events_refresh(e);
     if (__builtin_expect(e->exec.config_seen !=
                 atomic_load_explicit(&e->control->config.generation, memory_order_relaxed),
             0))
-        evict_look(e, e->exec.clock[0].now_s);
+        evict_refresh(e, e->exec.clock[0].now_s);
     account_batch(e);
 }
 

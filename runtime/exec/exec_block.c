@@ -77,7 +77,7 @@ static bool
 run_apart(struct cmd *c)
 {
     uint64_t elements = c->row->stores && c->row->touches ? c->row->touches(c) : 0;
-    if (elements < EXEC_LONG_ELEMENTS || !stored_may_wait(c, elements))
+    if (elements < EXEC_LONG_ELEMENTS || !stored_can_defer_tx(c, elements))
         return false;
     if (stored_enter(c))
         c->row->run(c);
@@ -91,7 +91,7 @@ only_reads(const struct cmd *c)
 {
     const uint64_t flags = c->row->flags,
                    changes = CMD_WRITE | CMD_IN_TX | CMD_MAY_REPLICATE | CMD_READS_FIRST;
-    return c->reads_only || ((flags & (CMD_READONLY | CMD_SAYS_ONLY)) && !(flags & changes));
+    return c->reads_only || ((flags & (CMD_READONLY | CMD_REPLIES_ONLY)) && !(flags & changes));
 }
 
 static inline void

@@ -5,7 +5,7 @@
  *     exec_block_enter    begins the transaction with all of them
  *     exec_block_run      runs one command after the other
  *     cmd_leave_read      drops the locks, if nothing was changed (cmd_enter.h)
- *     exec_way_end        commits, or has everything run again (exec_way.h)
+ *     exec_dispatch_end        commits, or has everything run again (exec_dispatch.h)
  *
  * The block reads the clock once. In an offload worker it may begin with marks on its keys instead
  * of a transaction, and release the locks between steps until its first change (long_read.h).
@@ -16,7 +16,7 @@
  *
  * A block must not contain anything that may not run twice or under locks: see cmd_multi.c.
  *
- * Process: workers. Locks: the shards, from exec_block_enter to exec_way_end. Crash: the
+ * Process: workers. Locks: the shards, from exec_block_enter to exec_dispatch_end. Crash: the
  * transaction's.
  */
 #ifndef KVSTASH_EXEC_EXEC_BLOCK_H

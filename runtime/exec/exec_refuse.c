@@ -18,7 +18,7 @@
 #include "lib/base/clock.h"
 #include "runtime/call/command_table.h"
 #include "runtime/exec/account.h"
-#include "runtime/exec/exec_beside.h"
+#include "runtime/exec/exec_during_script.h"
 #include "runtime/exec/multi.h"
 #include "runtime/exec/write_hold.h"
 #include "runtime/server/check.h"
@@ -217,10 +217,10 @@ exec_may_run(struct engine *e, struct session *s, const struct command_row **row
         queue_in_multi(&q);
         *result = buf_failed(out->buf) ? EXEC_CLOSE : EXEC_DONE;
     } else if (x->busy) {
-        *result = exec_beside(&q);
+        *result = exec_during_script(&q);
         x->wait = *result == EXEC_AGAIN ? WAIT_LOCK : WAIT_NONE; /* for the script's end */
     } else {
-        if ((q.row->flags & (CMD_WRITE | CMD_READONLY | CMD_SAYS_ONLY)) && !each) {
+        if ((q.row->flags & (CMD_WRITE | CMD_READONLY | CMD_REPLIES_ONLY)) && !each) {
             x->passed = q.row;
             x->passed_session = s;
             x->passed_argc = argc;

@@ -20,8 +20,8 @@
     "committed: these keys now exist on both servers"
 
 /* May the request skip the checks? It must be like the last one that exec_may_run passed, and no
- * CHECK_EACH may have applied. Data commands and those with CMD_SAYS_ONLY change nothing that the
- * other checks read. Changes by other processes take effect with the next batch, which is soon
+ * CHECK_EACH may have applied. Data commands and those with CMD_REPLIES_ONLY change nothing that
+ * the other checks read. Changes by other processes take effect with the next batch, which is soon
  * enough for a process that waits for an epoch. In a cluster the last request had one key, in a
  * slot of this node, and this one must too. */
 static inline bool

@@ -2,7 +2,7 @@
 #include "runtime/exec/exec_slots.h"
 
 #include "runtime/call/cmd.h"
-#include "runtime/exec/exec_way.h"
+#include "runtime/exec/exec_dispatch.h"
 #include "runtime/server/moving.h"
 
 #define FOUND_OTHERWISE (CMD_MOVABLE_KEYS | CMD_NOT_KEYS)
@@ -51,7 +51,7 @@ exec_slots_run(struct cmd *c)
     asks.flags &= ~CMD_COPY_OK; /* a copy of one key tells nothing of the others */
     c->engine->exec.asked_row = c->row;
     c->row = &asks;
-    enum exec_result result = exec_way(c);
+    enum exec_result result = exec_dispatch(c);
     c->row = c->engine->exec.asked_row;
     return result;
 }

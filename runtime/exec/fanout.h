@@ -113,7 +113,7 @@ static inline struct fanout_part *
 fanout_part(const struct cmd *c)
 {
     const struct fanout_session *own = c->engine->cluster
-        ? part_session_look(c->session, PART_cluster)
+        ? part_session_peek(c->session, PART_cluster)
         : NULL;
     return own ? own->part : NULL;
 }
@@ -121,7 +121,7 @@ fanout_part(const struct cmd *c)
 static inline bool
 fanout_is_link(const struct session *s)
 {
-    const struct fanout_session *own = part_session_look(s, PART_cluster);
+    const struct fanout_session *own = part_session_peek(s, PART_cluster);
     return own && own->is_link;
 }
 

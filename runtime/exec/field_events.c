@@ -58,7 +58,7 @@ post_notices(struct notice *n)
 {
     const uint32_t wanted = n->engine->exec.events;
     const struct key_ref *key = n->key;
-    atomic_thread_fence(memory_order_seq_cst); /* as in events_tell */
+    atomic_thread_fence(memory_order_seq_cst); /* as in events_publish */
     if (wanted & EVENTS_FIELDS_BY_KEY) {
         buf_printf(&n->channel, "__subkeyspace@%u__:", key->db);
         buf_append(&n->channel, key->name, key->name_len);

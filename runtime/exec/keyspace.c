@@ -14,7 +14,7 @@
 #include "lib/base/apart.h"
 #include "runtime/exec/change_events.h"
 #include "runtime/watch/interest.h"
-#include "runtime/exec/late.h"
+#include "runtime/exec/after_read.h"
 #include "runtime/exec/ttl_rule.h"
 #include "runtime/long/long_read.h"
 #include "runtime/watch/serve.h"
@@ -114,7 +114,7 @@ find_live(struct cmd *c, struct key_ref *ref)
     if (must_log_expiry(c))
         (void)delete_expired(c, ref); /* a failure stands in tx->want */
     else
-        late_note(c->engine, LATE_EXPIRED, ref->db, ref->name, ref->name_len);
+        after_read_note(c->engine, AFTER_READ_EXPIRED, ref->db, ref->name, ref->name_len);
     return note_absent(c, ref);
 }
 
@@ -156,9 +156,9 @@ count_miss(struct engine *e)
     if (__builtin_expect(!(x->events & KEYSPACE_MISS), 1))
         return;
     if (e->tx.active)
-        events_tell(e, x->missed_db, x->missed, x->missed_len, "keymiss");
+        events_publish(e, x->missed_db, x->missed, x->missed_len, "keymiss");
     else
-        late_note(e, LATE_MISSED, x->missed_db, x->missed, x->missed_len);
+        after_read_note(e, AFTER_READ_MISSED, x->missed_db, x->missed, x->missed_len);
 }
 
 bool
@@ -665,7 +665,7 @@ static void
 invalidate_caches(struct cmd *c, const struct key_ref *ref, enum keyspace_class class)
 {
     bool nobody = class == KEYSPACE_EXPIRED || !c->session; /* no client has caused an expiry */
-    interest_tell(c->engine, ref->db, ref->name, ref->name_len, nobody ? 0 : c->session->id);
+    interest_invalidate(c->engine, ref->db, ref->name, ref->name_len, nobody ? 0 : c->session->id);
 }
 
 /* Sets the clock of a key that has changed. The change may have moved or deleted its entry. */
@@ -680,11 +680,11 @@ stamp_change(struct cmd *c, const struct key_ref *ref)
 }
 
 void
-keyspace_tell_event(
+keyspace_notify_event(
     struct cmd *c, const struct key_ref *ref, enum keyspace_class class, const char *event)
 {
     if (c->engine->exec.events & class)
-        events_tell(c->engine, ref->db, ref->name, ref->name_len, event);
+        events_publish(c->engine, ref->db, ref->name, ref->name_len, event);
     /* Change streams have learnt of an expiry with the value or the fields that it removed. */
     if (change_events_are_on(c->engine) && !(class & KEYSPACE_EXPIRED))
         change_events_note(c, ref, class, event, NULL);
@@ -702,7 +702,7 @@ note_change_without_event(struct cmd *c, const struct key_ref *ref)
 }
 
 void
-keyspace_tell_change(
+keyspace_notify_change(
     struct cmd *c, const struct key_ref *ref, enum keyspace_class class, const char *event)
 {
     keyspace_event(c, ref, class, event);
@@ -726,7 +726,7 @@ keyspace_loaded(struct cmd *c, const struct key_ref *ref)
 }
 
 void
-keyspace_tell_observers(
+keyspace_notify_observers(
     struct cmd *c, const struct key_ref *ref, enum keyspace_class class, const char *event)
 {
     const struct shm_region *r = c->engine->region;

@@ -78,7 +78,7 @@ bool keyspace_delete(struct cmd *c, struct key_ref *ref);
  * key (RENAME). */
 bool keyspace_delete_shell(struct cmd *c, struct key_ref *ref);
 /* Only for keyspace_event. */
-APART void keyspace_tell_event(
+APART void keyspace_notify_event(
     struct cmd *c, const struct key_ref *ref, enum keyspace_class class, const char *event);
 /* Sends an event to subscribers and change streams, if they want its class. It does nothing
  * else. */
@@ -88,11 +88,11 @@ keyspace_event(
 {
     const uint32_t streamed = class & KEYSPACE_ALL ? EVENTS_STREAMED : 0;
     if (__builtin_expect(c->engine->exec.events & (class | streamed), 0) && event)
-        keyspace_tell_event(c, ref, class, event);
+        keyspace_notify_event(c, ref, class, event);
 }
 /* Only for keyspace_changed: sends the event, and notifies clients' caches and the parts that
  * follow keys. */
-APART void keyspace_tell_change(
+APART void keyspace_notify_change(
     struct cmd *c, const struct key_ref *ref, enum keyspace_class class, const char *event);
 /* The type of the value that a lookup has found, or KEYSPACE_NO_TYPE. */
 #define KEYSPACE_NO_TYPE (~0u)
@@ -114,7 +114,7 @@ keyspace_overwritten(struct cmd *c, const struct key_ref *ref, unsigned was, uns
         keyspace_event(c, ref, KEYSPACE_TYPE_CHANGED, "type_changed");
 }
 /* Marks the clients that watch the key, and notes whether any are blocked on it. */
-void keyspace_tell_observers(
+void keyspace_notify_observers(
     struct cmd *c, const struct key_ref *ref, enum keyspace_class class, const char *event);
 /* Not 0: the key's shard has an index that follows its keys (is_index in runtime/server/part.h). */
 static inline uint64_t
@@ -144,9 +144,9 @@ keyspace_changed(struct cmd *c, const struct key_ref *ref, enum keyspace_class c
 {
     c->dirty += changes;
     if (__builtin_expect(c->engine->exec.events, 0) || keyspace_may_be_indexed(c, ref))
-        keyspace_tell_change(c, ref, class, event);
+        keyspace_notify_change(c, ref, class, event);
     if (shm_observe_any(c->engine->region, ref->shard))
-        keyspace_tell_observers(c, ref, class, event);
+        keyspace_notify_observers(c, ref, class, event);
 }
 
 /* Reports that a key has got a whole value from elsewhere. Only parts learn of it (key_loaded in

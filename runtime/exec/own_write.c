@@ -14,8 +14,8 @@ own_write_begin(
 {
     struct shm_tx *tx = &e->tx;
     *c = (struct cmd){.row = &row, .engine = e, .tx = tx, .session = &nobody};
-    change_events_look(e);
-    ttl_rule_look(e);
+    change_events_refresh(e);
+    ttl_rule_refresh(e);
     if (!shm_tx_begin(tx))
         return false;
     tx->urgent = true;

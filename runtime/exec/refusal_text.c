@@ -28,7 +28,7 @@ static bool
 was_just_refused(const struct engine *e, enum refusal_limit limit)
 {
     struct refusals is;
-    refusals_look(e->region, limit, &is);
+    refusals_read(e->region, limit, &is);
     const int64_t age_ms = clock_wall_ms() - is.last_ms;
     return age_ms >= 0 && age_ms < MOMENT_MS; /* the clock may have been set back */
 }

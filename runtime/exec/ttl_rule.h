@@ -1,6 +1,6 @@
 /* ttl_rule.h - gives written keys the default and the maximum time to live of database-ttl.
  *
- *     ttl_rule_look      between transactions: reads the parameter
+ *     ttl_rule_refresh      between transactions: reads the parameter
  *     ttl_rule_note      from keyspace_changed: adds the key to a list in private memory
  *     ttl_rule_apply     before the commit: sets the expiries, and logs a PEXPIREAT for each
  *
@@ -19,12 +19,12 @@
 
 #include "runtime/exec/keyspace.h"
 
-/* Only for ttl_rule_look. */
+/* Only for ttl_rule_refresh. */
 void ttl_rule_read(struct engine *e);
 /* Updates the rules, and EVENTS_TTL_RULE in exec_state.events. May take CONFIG. A process that
  * holds locks keeps the rules that it has. */
 static inline void
-ttl_rule_look(struct engine *e)
+ttl_rule_refresh(struct engine *e)
 {
     if (__builtin_expect((config_number(e, PARAM_DATABASE_TTL) | e->exec.ttl.rules.n) != 0, 0))
         ttl_rule_read(e);

@@ -56,7 +56,7 @@ exec_offload_large(struct cmd *c, uint64_t elements)
         return false;
     if (c->engine->exec.reads_long && c->copy != CMD_COPY_NONE)
         return false; /* nobody waits for it: it has no locks */
-    if (c->engine->exec.reads_long && !stored_may_wait(c, elements))
+    if (c->engine->exec.reads_long && !stored_can_defer_tx(c, elements))
         return !long_read_begin(c) || yield_slow_request(c);
     if (c->engine->exec.reads_long) {
         c->stores_apart = true;

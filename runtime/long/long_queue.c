@@ -463,7 +463,7 @@ void
 long_queue_expect_slow(struct session *s, bool is_slow)
 {
     bool *expected = is_slow ? part_session(s, PART_long_queue)
-                             : part_session_look(s, PART_long_queue);
+                             : part_session_peek(s, PART_long_queue);
     if (expected)
         *expected = is_slow;
 }
@@ -471,7 +471,7 @@ long_queue_expect_slow(struct session *s, bool is_slow)
 bool
 long_queue_is_slow(const struct session *s)
 {
-    const bool *expected = part_session_look(s, PART_long_queue);
+    const bool *expected = part_session_peek(s, PART_long_queue);
     return (expected && *expected) || (s->ticket && s->ticket->slow);
 }
 

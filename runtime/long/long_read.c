@@ -537,7 +537,7 @@ long_read_suits_block(const struct cmd *outer)
 static bool
 names_its_keys(const struct cmd *c)
 {
-    return c->nkeys > 0 ? !(c->row->acl & ACL_SCRIPTING) : (c->row->flags & CMD_SAYS_ONLY) != 0;
+    return c->nkeys > 0 ? !(c->row->acl & ACL_SCRIPTING) : (c->row->flags & CMD_REPLIES_ONLY) != 0;
 }
 
 /* False: the transaction has to keep its locks. */

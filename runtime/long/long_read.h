@@ -20,7 +20,7 @@
  *     which waits, and expired keys or fields
  *   - FLUSHALL, FLUSHDB, SWAPDB: keyspace_flush.c, cmd_flush.c
  *   - the sweep of expired keys, and eviction, which skip such a key (expire.c, evict.c)
- *   - compaction, which skips it too (memory/gather.c)
+ *   - compaction, which skips it too (memory/compact_walk.c)
  *   - a load that replaces all data waits until no such command runs (persist/reread.c). Meanwhile the
  *     command enters through the closed gate
  * A snapshot, and growth of the index, leave values where they are.

@@ -40,7 +40,7 @@ request_hash(const struct cmd *c)
 static void
 drop_kept(struct engine *e, struct session *s)
 {
-    struct kept *kept = part_session_look(s, PART_prepared);
+    struct kept *kept = part_session_peek(s, PART_prepared);
     (void)e;
     if (!kept)
         return;
@@ -72,7 +72,7 @@ prepared_keep(struct cmd *c)
 static bool
 take_kept(struct cmd *c)
 {
-    struct kept *kept = part_session_look(c->session, PART_prepared);
+    struct kept *kept = part_session_peek(c->session, PART_prepared);
     if (!kept || !kept->prepare)
         return false;
     bool same = kept->prepare == current.prepare && kept->request_hash == request_hash(c);

@@ -83,7 +83,7 @@ rerun_undone(struct cmd *c)
         offload_count_undone(e, ns);
         last_run.block = 0;
     }
-    /* exec_way.c counts the restarts for shards, and a move has a counter of its own. */
+    /* exec_dispatch.c counts the restarts for shards, and a move has a counter of its own. */
     e->exec.restarts += ns > 0 && c->tx->want != SHM_WANT_SHARDS && c->tx->want != SHM_WANT_OFFLOAD;
     long_queue_release(e, c->session);
     struct rerun_past *past = c->session->ticket ? long_queue_past(c->session) : NULL;

@@ -28,7 +28,7 @@ struct kill_wait {
 static void
 forget_kill_wait(struct engine *e, struct session *s)
 {
-    struct kill_wait *wait = part_session_look(s, PART_script_busy);
+    struct kill_wait *wait = part_session_peek(s, PART_script_busy);
     (void)e;
     if (wait)
         wait->since_ms = 0;
@@ -141,7 +141,7 @@ start_clocks(const struct engine *e, struct script_busy_sh *b)
 }
 
 bool
-script_busy_look(const struct cmd *call, uint32_t state, bool first, const char *name)
+script_busy_check(const struct cmd *call, uint32_t state, bool first, const char *name)
 {
     struct engine *e = call->engine;
     struct script_busy_sh *b = busy_of(e, e->slot);

@@ -45,7 +45,7 @@ enum script_busy_state {
 
 /* Publishes the `state` of the script that `call` runs, and checks for a kill. `first` is true at
  * the first call for this run. False: the script must stop, and all that it did must be undone. */
-bool script_busy_look(const struct cmd *call, uint32_t state, bool first, const char *name);
+bool script_busy_check(const struct cmd *call, uint32_t state, bool first, const char *name);
 /* Its run has ended. If it runs again, that run inherits its time and a kill (rerun.h). */
 void script_busy_end(struct engine *e, bool runs_again);
 

@@ -229,7 +229,7 @@ stored_stay_in_place(bool stays)
 }
 
 bool
-stored_may_wait(struct cmd *c, uint64_t elements)
+stored_can_defer_tx(struct cmd *c, uint64_t elements)
 {
     bool short_of_memory = c->session->short_ns != 0; /* a copy would take what is freed for it */
     const struct exec_state *x = &c->engine->exec;

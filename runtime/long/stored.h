@@ -88,7 +88,7 @@ bool stored_copy(
 /* Call it with the locks held, in a transaction that has changed nothing, or in a block that has
  * only read so far. Should a command that touches `elements` elements start, or start again, with a
  * deferred transaction? */
-bool stored_may_wait(struct cmd *c, uint64_t elements);
+bool stored_can_defer_tx(struct cmd *c, uint64_t elements);
 /* Has one of its keys, or a member of one, expired? Then it has to run in its transaction. Needs
  * their locks, and the answer is valid only while they are held. */
 bool stored_has_expired(struct cmd *c);

@@ -11,7 +11,7 @@
 #include "runtime/exec/exec_savepoint.h"
 #include "runtime/exec/exec_slots.h"
 #include "runtime/exec/exec_tx.h"
-#include "runtime/exec/looks.h"
+#include "runtime/exec/lookup_counts.h"
 #include "runtime/long/exec_offload.h"
 #include "runtime/long/long_read.h"
 #include "runtime/long/rerun.h"
@@ -41,7 +41,8 @@ check_script(struct script_engine *s)
     cmd_progress(outer);
     uint32_t state = (run->wrote ? SCRIPT_WROTE : 0) | (run->what->eval ? 0 : SCRIPT_IS_FUNCTION) |
         (outer->tx->final ? SCRIPT_SENT : 0);
-    if (!script_busy_look(outer, state, run->looked++ == 0, run->what->name) && !outer->tx->final) {
+    if (!script_busy_check(outer, state, run->looked++ == 0, run->what->name) &&
+        !outer->tx->final) {
         run->killed = true;
         script_stop(s);
     }
@@ -234,7 +235,7 @@ run_block(struct cmd *c, struct script_engine *s, const struct script_invocation
 {
     struct script_run r = {.what = what, .resp = 2, .over_limit = c->engine->exec.no_room};
     struct exec_savepoint begin;
-    const struct looks looks = looks_so_far(c->engine);
+    const struct lookup_counts looks = lookup_counts_save(c->engine);
     const size_t mark = c->out->buf->len;
     size_t said = s->log.len, outer_calls = s->calls.own, called = s->calls.notes.len;
     if (what->vm->random == 0) /* workers draw different numbers */
@@ -293,7 +294,7 @@ run_block(struct cmd *c, struct script_engine *s, const struct script_invocation
     if (r.killed)
         roll_back(s, &r, &begin);
     else
-        looks_forget(c->engine, &looks);
+        lookup_counts_restore(c->engine, &looks);
     return false;
 }
 

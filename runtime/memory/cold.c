@@ -3,7 +3,7 @@
 
 #include "lib/base/clock.h"
 #include "runtime/exec/keyspace.h"
-#include "runtime/exec/late.h"
+#include "runtime/exec/after_read.h"
 #include "runtime/exec/own_write.h"
 #include "runtime/long/long_read.h"
 #include "runtime/memory/evict_rule.h"
@@ -180,7 +180,7 @@ wants_compression(const struct shm_tx *tx, size_t n)
 
 /* ---- reads ---- */
 
-/* The note for late.h is this head, the key, and the field if there is one. */
+/* The note for after_read.h is this head, the key, and the field if there is one. */
 struct warm_note {
     uint32_t key_len, is_field;
 };
@@ -204,7 +204,7 @@ cold_after_read(struct cmd *c)
     if (hash)
         end = mempcpy(end, hash->data, hash->len);
     end = mempcpy(end, type_cold.drawn.name, type_cold.drawn.len);
-    late_note(c->engine, LATE_COLD, c->db, note, (size_t)(end - note));
+    after_read_note(c->engine, AFTER_READ_COLD, c->db, note, (size_t)(end - note));
 }
 
 void

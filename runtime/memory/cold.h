@@ -100,8 +100,8 @@ bool cold_holds_write(const struct engine *e, unsigned limit, int64_t waited_ms,
 void cold_after_read(struct cmd *c);
 /* After type_cold_has_failed: replaces the command's reply, which begins at `mark`, by an error. */
 void cold_refuse(struct cmd *c, size_t mark);
-/* Decompresses the value that cold_after_read has noted for late_do, if the key's shard is free and
- * there is room. */
+/* Decompresses the value that cold_after_read has noted for after_read_run, if the key's shard is
+ * free and there is room. */
 void cold_warm(struct engine *e, unsigned db, const char *note, size_t n);
 
 /* ---- the housekeeper ---- */

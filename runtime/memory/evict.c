@@ -149,7 +149,7 @@ free_keys(struct engine *e, struct evict_job *j, uint64_t bytes)
     const uint64_t goal = j->freed + (needed < bytes ? needed : bytes);
     if (needed == 0)
         return true;
-    events_look(e); /* who is to be notified of evicted keys */
+    events_refresh(e); /* who is to be notified of evicted keys */
     do {
         const uint64_t before = j->freed;
         e->evict->group = g;

@@ -42,7 +42,7 @@ enum evict_result {
 
 /* Reads the policies, and sets the access clocks to now_s. Call it whenever the process wakes, and
  * when parameters have changed. */
-void evict_look(struct engine *e, uint32_t now_s);
+void evict_refresh(struct engine *e, uint32_t now_s);
 /* Renews the time for eviction at the start of a loop turn. */
 void evict_turn(struct engine *e);
 /* Makes room below maxmemory for the session's request of `bytes` bytes. Sets s->room.waits exactly

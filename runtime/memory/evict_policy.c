@@ -80,7 +80,7 @@ set_own_clocks(struct engine *e, uint32_t now_s)
 }
 
 void
-evict_look(struct engine *e, uint32_t now_s)
+evict_refresh(struct engine *e, uint32_t now_s)
 {
     /* acquire: the parameters are at least as new; pairs with settle() in config.c */
     e->exec.config_seen = atomic_load_explicit(

@@ -192,7 +192,7 @@ sweep_shard(struct engine *e, struct expire_sweep *sweep)
         .min_expiry = SHM_NEVER,
         .own = shm_mode_role(e->region) == SHM_ROLE_REPLICA,
         .keys_only = sweep->starved};
-    events_look(e);
+    events_refresh(e);
     bool goes_on = fill_batch(e, sweep, &b);
     goes_on &= b.n == 0 || delete_batch(e, sweep, &b);
     buf_destroy(&b.names);

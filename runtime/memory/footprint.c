@@ -47,7 +47,7 @@ begin_visit(struct footprint *f, struct engine *e)
     f->shard = (f->shard + 1) % e->region->nshards;
     f->fruitless++;
     f->failures = 0;
-    gather_open(&f->walk, e, f->shard, false);
+    compact_walk_open(&f->walk, e, f->shard, false);
     uint64_t *residue = &f->residue[f->shard];
     /* Without new idle bytes a walk would only meet the blocks that could not move last time. */
     f->walks = plan->sources > plan->shard_spans / GAIN_PART &&
@@ -55,7 +55,7 @@ begin_visit(struct footprint *f, struct engine *e)
     if (plan->sources <= plan->shard_spans / GAIN_PART || plan->idle_bytes < *residue)
         *residue = plan->idle_bytes;
     if (!f->walks)
-        gather_close(&f->walk);
+        compact_walk_close(&f->walk);
 }
 
 /* False: the shard is busy. */
@@ -63,21 +63,21 @@ static bool
 continue_visit(struct footprint *f, struct engine *e)
 {
     const struct shm_move *plan = &f->walk.move;
-    const enum gather_result result = gather_step(&f->walk);
-    f->failures = result == GATHER_LATER ? f->failures + 1 : 0;
-    if (result != GATHER_DONE && f->failures < FAILURES_MAX)
-        return result == GATHER_MORE;
+    const enum compact_walk_result result = compact_walk_step(&f->walk);
+    f->failures = result == COMPACT_WALK_LATER ? f->failures + 1 : 0;
+    if (result != COMPACT_WALK_DONE && f->failures < FAILURES_MAX)
+        return result == COMPACT_WALK_MORE;
     const uint64_t emptied = shm_move_emptied(plan);
     if (emptied > 0) {
         f->fruitless = 0;
         f->hope = HOPE_TURNS;
     }
     /* After a large gain another walk is likely to gain more. */
-    if (result == GATHER_DONE && !f->walk.incomplete &&
+    if (result == COMPACT_WALK_DONE && !f->walk.incomplete &&
         emptied <= 1 + 4 * plan->shard_spans / GAIN_PART)
         f->residue[f->shard] = less_by(plan->idle_bytes, emptied * SHM_SPAN_BYTES);
     atomic_fetch_add(&e->control->slot[e->slot].defrag_hits, plan->moved);
-    gather_close(&f->walk);
+    compact_walk_close(&f->walk);
     f->walks = false;
     return true;
 }

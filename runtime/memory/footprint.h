@@ -4,15 +4,15 @@
  * maxmemory counts blocks in use, but the machine gives whole spans. The footprint is what maxmemory
  * counts plus the idle bytes in those spans. Three measures limit it, each at 2 MB above:
  *
- *     1.02 times maxmemory   The housekeeper compacts one shard after the other (gather.h).
+ *     1.02 times maxmemory   The housekeeper compacts one shard after the other (compact_walk.h).
  *     1.01 times             Idle bytes beyond this that compaction leaves are charged to
  *                            maxmemory, so a cache evicts earlier. No write is refused for that.
  *     1.03 times             Writes are slowed down, but only while compaction frees spans.
  *
  * Writes are also slowed down while a snapshot is behind (room.h, throttle.h).
  *
- * Process: housekeeper; room.h has its results. Locks: gather.h's. Crash: a successor measures
- * again, and the order to slow down expires.
+ * Process: housekeeper; room.h has its results. Locks: compact_walk.h's. Crash: a successor
+ * measures again, and the order to slow down expires.
  */
 #ifndef KVSTASH_MEMORY_FOOTPRINT_H
 #define KVSTASH_MEMORY_FOOTPRINT_H
@@ -22,7 +22,7 @@
 
 /* Private; starts as zeros. */
 struct footprint {
-    struct gather walk;
+    struct compact_walk walk;
     bool walks;
     unsigned shard;
     unsigned failures;     /* of the walk's last steps */

@@ -119,12 +119,12 @@ begin_walk(struct room_maker *m, struct engine *e, uint64_t part)
     const struct shm_move *plan = &m->walk.move;
     uint64_t *pinned = &m->pinned[m->shard];
     /* A primary that packed as tightly as it can would hold more than its replica. */
-    gather_open(&m->walk, e, m->shard,
+    compact_walk_open(&m->walk, e, m->shard,
         shm_mode_role(e->region) == SHM_ROLE_REPLICA && room_wanted(e->control) > 0);
     if (*pinned > plan->sources)
         *pinned = plan->sources;
     if (plan->sources - *pinned <= plan->shard_spans / part) {
-        gather_close(&m->walk);
+        compact_walk_close(&m->walk);
         return false;
     }
     m->phase = ROOM_COMPACTS;
@@ -204,24 +204,25 @@ evict_batch(struct room_maker *m, struct engine *e, int64_t until_ns)
 static enum room_work
 compact_shard(struct room_maker *m, struct engine *e)
 {
-    const enum gather_result result = gather_step(&m->walk);
+    const enum compact_walk_result result = compact_walk_step(&m->walk);
     const uint64_t moved = m->walk.move.moved;
-    m->failures = result == GATHER_LATER ? m->failures + 1 : 0;
-    if (result != GATHER_DONE && m->failures < FAILURES_MAX)
-        return result == GATHER_MORE ? ROOM_WORK_NOW : ROOM_WORK_SOON;
+    m->failures = result == COMPACT_WALK_LATER ? m->failures + 1 : 0;
+    if (result != COMPACT_WALK_DONE && m->failures < FAILURES_MAX)
+        return result == COMPACT_WALK_MORE ? ROOM_WORK_NOW : ROOM_WORK_SOON;
     atomic_fetch_add_explicit(&e->control->slot[e->slot].defrag_hits, moved, memory_order_relaxed);
-    const bool gained = result == GATHER_DONE && moved > 0 && shm_move_emptied(&m->walk.move) > 0;
+    const bool gained = result == COMPACT_WALK_DONE && moved > 0 &&
+        shm_move_emptied(&m->walk.move) > 0;
     if (gained) {
         m->pinned[m->shard] = 0;
         note_gain(m, e);
-    } else if (result == GATHER_LATER || m->walk.incomplete) {
+    } else if (result == COMPACT_WALK_LATER || m->walk.incomplete) {
         m->blocked = true;
     } else { /* planned again, because the walk may have given back empty spans */
-        gather_close(&m->walk);
-        gather_open(&m->walk, e, m->shard, false);
+        compact_walk_close(&m->walk);
+        compact_walk_open(&m->walk, e, m->shard, false);
         m->pinned[m->shard] = m->walk.move.sources;
     }
-    gather_close(&m->walk);
+    compact_walk_close(&m->walk);
     m->phase = ROOM_CHOOSES;
     if (!gained && m->walk.incomplete && !m->has_evicted) /* the next walk would fare no better */
         begin_eviction(m, e);
@@ -267,15 +268,16 @@ free_unlinked(struct shm_tx *tx, uint16_t shard, bool with_spare)
 bool
 room_make_tidy(struct engine *e, uint16_t shard)
 {
-    struct gather walk;
-    enum gather_result result = GATHER_MORE;
+    struct compact_walk walk;
+    enum compact_walk_result result = COMPACT_WALK_MORE;
     if (!free_unlinked(&e->tx, shard, true))
         return false;
-    gather_open(&walk, e, shard, shm_span_is_scarce(e->region));
-    while (walk.move.sources > walk.move.shard_spans / GAIN_PART_PRESSED && result == GATHER_MORE)
-        result = gather_step(&walk);
-    gather_close(&walk);
-    return result != GATHER_LATER;
+    compact_walk_open(&walk, e, shard, shm_span_is_scarce(e->region));
+    while (walk.move.sources > walk.move.shard_spans / GAIN_PART_PRESSED &&
+        result == COMPACT_WALK_MORE)
+        result = compact_walk_step(&walk);
+    compact_walk_close(&walk);
+    return result != COMPACT_WALK_LATER;
 }
 
 /* The index of the data that this load replaces may still be in quarantine. */

@@ -2,9 +2,9 @@
  * serves the requests of room.h.
  *
  * Eviction frees blocks, but a full region lacks spans. So the housekeeper takes one shard after
- * the other: it compacts the shard if that gains enough (gather.h); otherwise, where the policy
- * allows it, it first evicts a small batch. The policy chooses these keys among all shards, so
- * every shard gets sparser until a walk is worth it. It stops as soon as enough spans are free.
+ * the other: it compacts the shard if that gains enough (compact_walk.h); otherwise, where the
+ * policy allows it, it first evicts a small batch. The policy chooses these keys among all shards,
+ * so every shard gets sparser until a walk is worth it. It stops as soon as enough spans are free.
  *
  * The housekeeper cannot enter a region that is loading, and a loader cannot undo a command. So a
  * loader frees and compacts its shards itself, before it runs out. It never evicts.
@@ -15,13 +15,13 @@
 #ifndef KVSTASH_MEMORY_ROOM_MAKE_H
 #define KVSTASH_MEMORY_ROOM_MAKE_H
 
-#include "runtime/memory/gather.h"
+#include "runtime/memory/compact_walk.h"
 
 /* Private; starts as zeros. */
 struct room_maker {
     enum { ROOM_CHOOSES, ROOM_EVICTS, ROOM_COMPACTS } phase;
     unsigned shard;
-    struct gather walk;
+    struct compact_walk walk;
     unsigned failures;  /* of the walk's last steps */
     uint64_t to_evict;  /* bytes */
     bool has_evicted;   /* during the visit of this shard */

@@ -142,7 +142,7 @@ request_log(struct engine *e, const struct session *s, const struct command_row 
     struct log_record r;
     bool open = request_log_words(words, sizeof words, row, argc, argv);
     log_begin(&r, LOG_LEVEL_NOTICE, "command: %s", words);
-    request_tell(e, &r);
+    request_add_log_context(e, &r);
     log_put(&r, "addr", "%s", s->peer);
     log_put(&r, "us", "%lu", (unsigned long)(now->ns / 1000));
     log_put(&r, "why", "%s", logging_reason(now->notes));

@@ -14,7 +14,7 @@
 
 #include "runtime/config/config.h"
 #include "runtime/config/tls_change.h"
-#include "runtime/server/control_lasts.h"
+#include "runtime/server/control_carryover.h"
 #include "runtime/server/loading.h"
 #include "runtime/server/part.h"
 #include "runtime/server/persist.h"
@@ -119,7 +119,7 @@ struct control_budget_sh {
 };
 
 struct control_sh {
-    struct control_lasts_sh lasts;
+    struct control_carryover_sh carryover;
     char run_id[CONTROL_RUN_ID + 1];
     char redis_version[CONTROL_REDIS_MAX]; /* the text of the parameter */
     uint32_t redis_number;                 /* the same as a number: redis_version.h */

@@ -55,7 +55,7 @@ engine_close(struct engine *e)
 {
     parts_close(e);
     hash_table_close(&e->sessions);
-    buf_destroy(&e->late);
+    buf_destroy(&e->after_read);
     buf_destroy(&e->called);
     buf_destroy(&e->event_channel);
     buf_destroy(&e->exec.ttl.list);

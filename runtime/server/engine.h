@@ -49,7 +49,7 @@ struct engine_hooks {
      * not wait (exec_offload.h). */
     bool (*offload)(void *arg, struct session *s);
     /* During a long command: reads once what other clients have sent, and answers it
-     * (exec_beside.h). False: the process must stop. */
+     * (exec_during_script.h). False: the process must stop. */
     bool (*answer_others)(void *arg);
     /* Sends the running command's reply straight from the value v, while the shard's lock is held.
      * The reply begins at out->data + mark. The value's place in `out` is not filled yet. Returns
@@ -86,7 +86,7 @@ struct engine {
     const char *_Atomic *doing;
     const char *_Atomic doing_own; /* the default target of `doing` */
     uint64_t user_us, system_us;   /* processor time that usage_publish has published */
-    struct buf late;               /* private to late.c */
+    struct buf after_read;         /* private to after_read.c */
     struct buf called;             /* private to monitor.c */
     struct buf event_channel;      /* private to events.c */
     struct patterns *patterns;     /* private to patterns.c and subscriptions.c */

@@ -78,7 +78,8 @@ struct exec_state {
     /* how long a command waits for a lock before it is parked; see exec_tx_enter */
     uint32_t patience_us;
     int64_t script_time_us; /* what TIME has answered the running script; 0: it has not asked */
-    /* a slow script runs in this process, which answers other clients meanwhile (exec_beside.h) */
+    /* a slow script runs in this process, which answers other clients meanwhile
+     * (exec_during_script.h) */
     bool busy;
     bool in_script;   /* the running command is called by a script or a function */
     bool slow_script; /* the log has reported the slow script */
@@ -125,7 +126,7 @@ struct exec_state {
     uint64_t expired_fields; /* expired_subkeys likewise */
     uint64_t evicted;        /* evicted_keys likewise */
     uint64_t freed_lazily;   /* lazyfreed_objects likewise */
-    uint64_t config_seen;    /* the generation of the parameters that evict_look has read */
+    uint64_t config_seen;    /* the generation of the parameters that evict_refresh has read */
     /* the running command found the region full, and eviction has made room: it runs again at once
      * */
     bool has_room;

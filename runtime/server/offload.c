@@ -176,7 +176,7 @@ offload_is_taken(const struct engine *e)
 }
 
 bool
-offload_ends(const struct engine *e)
+offload_try_exit(const struct engine *e)
 {
     return change_state(e->control, e->slot, OFFLOAD_IDLE, OFFLOAD_NONE);
 }

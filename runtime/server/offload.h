@@ -71,7 +71,7 @@ bool offload_is_taken(const struct engine *e);
 /* Returns once what offload_give_script has left here for this client; else zeros. */
 struct offload_script offload_take_script(const struct engine *e, uint64_t client);
 /* Gives up the slot before the process exits. False: a worker has just claimed it. */
-bool offload_ends(const struct engine *e);
+bool offload_try_exit(const struct engine *e);
 
 /* ---- the master ---- */
 

@@ -55,7 +55,8 @@ order_give(const struct control_sh *c, enum order_id id, unsigned what)
 static struct order_sh *
 order_for_engine(const struct engine *e, enum order_id id)
 {
-    return id == ORDER_ERRAND ? order_of_worker(e->control, e->slot) : order_of(e->control, id);
+    return id == ORDER_MASTER_REQUEST ? order_of_worker(e->control, e->slot)
+                                      : order_of(e->control, id);
 }
 
 void

@@ -53,7 +53,7 @@ order_of(const struct control_sh *c, enum order_id id)
 {
     return (struct order_sh *)part_shared(c, PART_orders) + id;
 }
-/* A worker's own ORDER_ERRAND. */
+/* A worker's own ORDER_MASTER_REQUEST. */
 static inline struct order_sh *
 order_of_worker(const struct control_sh *c, unsigned slot)
 {
@@ -65,7 +65,7 @@ order_of_worker(const struct control_sh *c, unsigned slot)
 /* Gives the order and wakes the process that carries it out. Returns the value for session->awaits,
  * or 0 if the order is refused because another one has no answer yet. */
 uint64_t order_ask(struct engine *e, enum order_id id, unsigned what);
-/* The same in two steps; the first returns the number. Not for ORDER_ERRAND. */
+/* The same in two steps; the first returns the number. Not for ORDER_MASTER_REQUEST. */
 uint64_t order_give(const struct control_sh *c, enum order_id id, unsigned what);
 void order_wake(struct engine *e, enum order_id id);
 /* The same with a number that the caller chooses, and which must never fall. */

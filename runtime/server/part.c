@@ -88,12 +88,12 @@ parts_later(const struct shm_region *r, unsigned workers)
 }
 
 bool
-parts_last(unsigned i, struct control_last_sh *last)
+parts_carryover(unsigned i, struct control_carryover_value_sh *last)
 {
     for (unsigned p = 0; p < PARTS; p++)
-        for (const struct part_last *l = parts[p]->lasts; l && l->number != 0; l++)
+        for (const struct part_carryover *l = parts[p]->carryover; l && l->number != 0; l++)
             if (i-- == 0) {
-                *last = (struct control_last_sh){.number = l->number,
+                *last = (struct control_carryover_value_sh){.number = l->number,
                     .words = 1,
                     .bytes = (uint32_t)l->bytes,
                     .at = part_places.shared[p] + l->at};
@@ -252,11 +252,11 @@ part_session(struct session *s, enum part_id id)
 {
     if (!s->parts)
         s->parts = calloc(1, session_bytes);
-    return part_session_look(s, id);
+    return part_session_peek(s, id);
 }
 
 void *
-part_session_look(const struct session *s, enum part_id id)
+part_session_peek(const struct session *s, enum part_id id)
 {
     return s->parts ? s->parts + in_session[id] : NULL;
 }
@@ -271,12 +271,12 @@ parts_session_memory(const struct session *s)
 }
 
 void
-parts_session_tell(const struct session *s, char *to, size_t room)
+parts_session_describe(const struct session *s, char *to, size_t room)
 {
     size_t n = 0;
     for (unsigned i = 0; i < PARTS; i++)
-        if (parts[i]->session_tell)
-            n += parts[i]->session_tell(s, to + n, room - 1 - n);
+        if (parts[i]->session_describe)
+            n += parts[i]->session_describe(s, to + n, room - 1 - n);
     to[n] = '\0';
 }
 

@@ -5,7 +5,7 @@
  * tbl_parts.h and files of its own. PostgreSQL's table of subsystems is the model.
  *
  * A part's shared memory lies in the control page: one piece for the server, and one for each
- * worker slot, zero at first. control_lasts.h carries some of it over an upgrade.
+ * worker slot, zero at first. control_carryover.h carries some of it over an upgrade.
  *
  * Process: as each function says. Locks: none is held when a function of a row is called, except
  * for rolled_back and those under "keys" and "events of keys".
@@ -40,9 +40,9 @@ struct part_later {
     size_t at, bytes;
 };
 
-/* A range of the server's piece that is carried over an upgrade (control_lasts.h). */
-struct part_last {
-    uint32_t number; /* enum control_last: it never changes */
+/* A range of the server's piece that is carried over an upgrade (control_carryover.h). */
+struct part_carryover {
+    uint32_t number; /* enum control_carryover_id: it never changes */
     size_t at, bytes;
 };
 
@@ -53,7 +53,7 @@ struct part {
     size_t shared; /* bytes for the server */
     size_t each;   /* bytes for each worker slot */
     struct part_later later, each_later;
-    const struct part_last *lasts; /* ends with number 0 */
+    const struct part_carryover *carryover; /* ends with number 0 */
     /* The master calls this before it forks, whether the region is new or was found. */
     void (*start)(struct control_sh *c);
     /* ---- a process ---- */
@@ -118,7 +118,7 @@ struct part {
     size_t (*session_memory)(const struct session *s);
     /* Adds " name=value" to the client's line in CLIENT LIST. Returns the bytes that it has
      * written, at most `room`. */
-    size_t (*session_tell)(const struct session *s, char *to, size_t room);
+    size_t (*session_describe)(const struct session *s, char *to, size_t room);
     /* RESET: as if the client had just connected. */
     void (*session_reset)(struct engine *e, struct session *s);
     /* The rights of the client's user have changed to u's. False: they do not allow what the
@@ -152,8 +152,8 @@ part_of_worker(const struct control_sh *c, enum part_id id, unsigned worker)
 
 /* Returns the i-th carried range of all parts, in the order of the table. False: there are no
  * more. */
-struct control_last_sh;
-bool parts_last(unsigned i, struct control_last_sh *last);
+struct control_carryover_value_sh;
+bool parts_carryover(unsigned i, struct control_carryover_value_sh *last);
 
 struct shm_region;
 /* Marks the `later` ranges of a new region as having no memory yet. */
@@ -184,10 +184,10 @@ void parts_before_commit(struct cmd *c);
 /* Returns the session's bytes for a part, which start as zeros. NULL: no private memory. */
 void *part_session(struct session *s, enum part_id id);
 /* The same without allocating: NULL if the session has no such bytes yet. */
-void *part_session_look(const struct session *s, enum part_id id);
+void *part_session_peek(const struct session *s, enum part_id id);
 size_t parts_session_memory(const struct session *s);
 /* Writes what all parts add to the client's line, and a NUL. */
-void parts_session_tell(const struct session *s, char *to, size_t room);
+void parts_session_describe(const struct session *s, char *to, size_t room);
 void parts_session_reset(struct engine *e, struct session *s);
 bool parts_session_permitted(const struct session *s, const struct acl_user *u);
 void parts_session_end(struct engine *e, struct session *s);

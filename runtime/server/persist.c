@@ -182,7 +182,7 @@ persist_waited(struct cmd *c, uint64_t led)
     if (led == 0 || (e->exec.led == led && shm_mode_role(e->region) == SHM_ROLE_PRIMARY))
         return;
     s->flags |= SESSION_CLOSE_NOW;
-    s->end = SESSION_END_TOLD;
+    s->end = SESSION_END_LOGGED;
 }
 
 void

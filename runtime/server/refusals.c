@@ -14,7 +14,7 @@ refusals_count(struct shm_region *r, enum refusal_limit limit)
 }
 
 void
-refusals_look(const struct shm_region *r, enum refusal_limit limit, struct refusals *to)
+refusals_read(const struct shm_region *r, enum refusal_limit limit, struct refusals *to)
 {
     const struct shm_refusals_sh *s = &r->header->refusals[limit];
     to->count = atomic_load_explicit(&s->count, memory_order_relaxed);

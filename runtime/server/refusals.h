@@ -2,7 +2,7 @@
  * they met. INFO, MEMORY DOCTOR, the log and the metrics all read these counts.
  *
  * Code that refuses a command calls refusals_count once for it. Code that reports calls
- * refusals_look; a count that has grown since its last call means that commands are being refused
+ * refusals_read; a count that has grown since its last call means that commands are being refused
  * now.
  *
  * The counts lie in the region's header, so they outlive each process, and begin at 0 with the region;
@@ -37,7 +37,7 @@ struct refusals {
 };
 
 void refusals_count(struct shm_region *r, enum refusal_limit limit);
-void refusals_look(const struct shm_region *r, enum refusal_limit limit, struct refusals *to);
+void refusals_read(const struct shm_region *r, enum refusal_limit limit, struct refusals *to);
 /* Returns the limit's name in fields, labels and JSON: "maxmemory", "region", "file_system", ... */
 const char *refusals_word(enum refusal_limit limit);
 /* The limit that a full region has met: its own size, or that of its file system. */

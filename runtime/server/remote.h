@@ -46,8 +46,8 @@ struct remote {
 void remote_init(struct remote *r);
 /* Before remote_open: chooses TLS. Copies host; the vault must outlive the connection. */
 void remote_secure(struct remote *r, const struct tls_vault *vault, const char *host);
-/* Starts connecting to a numeric address and port; else it fails with EINVAL. errand.h looks up
- * host names. */
+/* Starts connecting to a numeric address and port; else it fails with EINVAL. master_request.h
+ * looks up host names. */
 bool remote_open(struct remote *r, const char *address, const char *port);
 void remote_close(struct remote *r);
 /* Connects, sends and receives what is possible at once. False: the connection has failed. *moved: something happened. */

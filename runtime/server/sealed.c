@@ -22,7 +22,7 @@ sealed_start(struct engine *e)
 }
 
 void
-sealed_look(void)
+sealed_log_blocked(void)
 {
     char call[SEAL_NAME_MAX];
     while (seal_next_refused(call))

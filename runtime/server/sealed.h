@@ -1,6 +1,6 @@
 /* sealed.h - applies the seccomp filter (base/seal.h) to the processes that read untrusted input.
  * Other processes open files and look up host names for them: the master for workers
- * (server/errand.h), and a helper process for the replicator (replicator/helper.h).
+ * (server/master_request.h), and a helper process for the replicator (replicator/helper.h).
  *
  * Descriptors that are open already stay usable. For a worker that is all that the master and other
  * workers have open, clients' sockets above all (connections/descriptors.h).
@@ -16,6 +16,6 @@
  * `seal-workers no`. */
 void sealed_start(struct engine *e);
 /* Logs each blocked system call once. */
-void sealed_look(void);
+void sealed_log_blocked(void);
 
 #endif

@@ -33,9 +33,9 @@ CHECK_EACH(memory,
         (((q->flags & CMD_DENYOOM) || q->session->multi || (q->row->acl & ACL_SCRIPTING)) &&
             limit_may_be_reached(q->engine)))
 CHECK(saves,
-    q->engine->exec.saves_fail && (write_hold_is_write(q) || (q->row->flags & CMD_TELLS_FAULTS)))
+    q->engine->exec.saves_fail && (write_hold_is_write(q) || (q->row->flags & CMD_REPORTS_FAULTS)))
 CHECK(log,
-    q->engine->exec.log_errno && (write_hold_is_write(q) || (q->row->flags & CMD_TELLS_FAULTS)))
+    q->engine->exec.log_errno && (write_hold_is_write(q) || (q->row->flags & CMD_REPORTS_FAULTS)))
 CHECK(replicas,
     config_number(q->engine, PARAM_MIN_REPLICAS_TO_WRITE) != 0 && !q->engine->exec.follows &&
         write_hold_is_write(q))

@@ -5,7 +5,7 @@
  * The process of kind SHM_PROC_answers carries it out. `meeting` says what happens to an order that
  * is given while another one has no answer yet. NEXT: it is carried out after that one, together
  * with all others that came meanwhile. ALONE: it is refused. SAME: it joins that one. Each worker
- * has its own ORDER_ERRAND (errand.h).
+ * has its own ORDER_MASTER_REQUEST (master_request.h).
  */
 ORDER(SAVE, PERSISTER, NEXT)          /* a client waits for it; answer 1: it failed */
 ORDER(BGSAVE, PERSISTER, ALONE)       /* a save that nobody waits for */
@@ -21,7 +21,7 @@ ORDER(AWAY, AGENT, NEXT)      /* the cluster is to expect this node's absence; e
 ORDER(SHUTDOWN, MASTER, SAME) /* enum control_end; answered only if the server keeps running */
 ORDER(TRY_CONFIG, MASTER,
     ALONE) /* can the master use these ports, addresses and certificates? (tls_change.h) */
-ORDER(USE_CONFIG, MASTER, NEXT) /* use them; numbered by parameter generation */
-ORDER(ERRAND, MASTER, ALONE)    /* enum errand_kind; answer: an errno */
+ORDER(USE_CONFIG, MASTER, NEXT)      /* use them; numbered by parameter generation */
+ORDER(MASTER_REQUEST, MASTER, ALONE) /* enum master_request_kind; answer: an errno */
 
 #undef ORDER

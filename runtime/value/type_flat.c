@@ -236,7 +236,7 @@ type_flat_give(const struct type_at *v, struct type_sink *to)
         if (!row->section(head, TYPE_FLAT_BEFORE, to, &n))
             return false;
         xassert(n <= value.len - at);
-        if ((n && !give_bytes(&value, at, n, to)) || !row->section(head, TYPE_FLAT_BEHIND, to, &n))
+        if ((n && !give_bytes(&value, at, n, to)) || !row->section(head, TYPE_FLAT_AFTER, to, &n))
             return false;
         at += n;
         if (row->parts)
@@ -260,7 +260,7 @@ begin_section(struct type_flat_out *f, const struct type_ops *row, struct buf *o
         return true;
     }
     f->got = 0;
-    return row->section(f->head, TYPE_FLAT_BEHIND, &to, &n);
+    return row->section(f->head, TYPE_FLAT_AFTER, &to, &n);
 }
 
 bool
@@ -284,7 +284,7 @@ type_flat_write_out(struct type_flat_out *f, const struct type_ops *row, const c
         if (f->left > 0)
             continue;
         f->got = 0;
-        if (!row->section(f->head, TYPE_FLAT_BEHIND, &to, &all))
+        if (!row->section(f->head, TYPE_FLAT_AFTER, &to, &all))
             return false;
     }
     return !buf_failed(out);

@@ -110,7 +110,7 @@ struct type_take {
 
 /* The numbers that a file has before and after the bytes of a flat value's section
  * (type_flat.h). */
-enum type_flat_side { TYPE_FLAT_BEFORE, TYPE_FLAT_BEHIND };
+enum type_flat_side { TYPE_FLAT_BEFORE, TYPE_FLAT_AFTER };
 #define TYPE_FLAT_HEAD 64u
 
 /* A step of a snapshot through a value that is `in_leaves` (shm_delta.h). */

@@ -376,7 +376,7 @@ type_save_timed_before(struct buf *raw, unsigned form, int64_t due_ms, int64_t e
 }
 
 void
-type_save_timed_behind(struct buf *raw, unsigned form, int64_t expiry_ms)
+type_save_timed_after(struct buf *raw, unsigned form, int64_t expiry_ms)
 {
     if (form == RDB_FORM_HASH_VALKEY)
         type_save_bytes(raw, &expiry_ms, sizeof expiry_ms); /* -1: it does not expire */
@@ -388,7 +388,7 @@ put_timed_field(void *arg, const struct rdb_piece *p)
     struct saver *s = arg;
     type_save_timed_before(s->raw, s->form, s->due_ms, p->expires_ms);
     put_field(s, p);
-    type_save_timed_behind(s->raw, s->form, p->expires_ms);
+    type_save_timed_after(s->raw, s->form, p->expires_ms);
     return true;
 }
 

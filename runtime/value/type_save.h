@@ -29,7 +29,7 @@ void type_save_value(struct buf *raw, const struct type_at *v, enum rdb_dialect 
  * forms have nothing there. */
 void type_save_timed_head(struct buf *raw, unsigned form, int64_t due_ms);
 void type_save_timed_before(struct buf *raw, unsigned form, int64_t due_ms, int64_t expiry_ms);
-void type_save_timed_behind(struct buf *raw, unsigned form, int64_t expiry_ms);
+void type_save_timed_after(struct buf *raw, unsigned form, int64_t expiry_ms);
 
 /* Copies the next part of a value of sequences, from *place on, which is 0 at first. After the last
  * part *place is TYPE_SAVE_END. */

@@ -217,7 +217,7 @@ cached_note_declared(struct cmd *c, const struct cmd *script)
 }
 
 void
-cached_noted(struct cmd *c)
+cached_end_command(struct cmd *c)
 {
     bool is_client = strncmp(c->row->name, "client|", 7) == 0;
     if (!c->session->multi && !is_client)
@@ -227,7 +227,7 @@ cached_noted(struct cmd *c)
 /* ---- forgetting ------------------------------------------------------------------------------ */
 
 void
-cached_told(struct engine *e, struct cached_key *k, uint32_t kept)
+cached_forget_clients(struct engine *e, struct cached_key *k, uint32_t kept)
 {
     xassert(kept <= k->n);
     e->cached->items -= k->n - kept;

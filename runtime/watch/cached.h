@@ -51,7 +51,7 @@ void cached_note(struct cmd *c);
 void cached_note_declared(struct cmd *c, const struct cmd *script);
 /* Call it after the command. It ends CLIENT CACHING, which holds for one command or one
  * transaction. */
-void cached_noted(struct cmd *c);
+void cached_end_command(struct cmd *c);
 
 /* ---- when a key has changed ---- */
 
@@ -61,7 +61,7 @@ struct cached_key *cached_find(const struct engine *e, const char *key, size_t l
 void cached_settle(struct engine *e, struct cached_key *k, uint64_t change);
 /* Forgets the clients that got an invalidation: all but the first `kept` ids. It frees the key if
  * no client is left. */
-void cached_told(struct engine *e, struct cached_key *k, uint32_t kept);
+void cached_forget_clients(struct engine *e, struct cached_key *k, uint32_t kept);
 /* Forgets all keys; their memory is freed in steps. */
 void cached_forget_all(struct engine *e);
 /* Frees up to `most` forgotten keys. */

@@ -19,7 +19,7 @@ hangup_watch(const struct engine *e, int fd, uint64_t wait)
 }
 
 void
-hangup_look(struct engine *e, unsigned worker, hangup_gone *gone)
+hangup_poll(struct engine *e, unsigned worker, hangup_gone *gone)
 {
     struct epoll_event event[TOLD_MOST];
     int n = e->hangups ? TOLD_MOST : 0;

@@ -8,7 +8,7 @@
  * gone, as everywhere in the server. The kernel reports each hangup once, so the process that gets
  * it notes it in shared memory (waiting.c).
  *
- * Process: a worker calls hangup_watch, and any process that changes data calls hangup_look. Locks:
+ * Process: a worker calls hangup_watch, and any process that changes data calls hangup_poll. Locks:
  * as each function says. Crash: a socket leaves the instance with its process. If a process dies
  * before it has noted a hangup, the worker finds it when it sends the data (undelivered.h).
  */
@@ -22,6 +22,6 @@ void hangup_watch(const struct engine *e, int fd, uint64_t wait);
 /* Calls gone for each wait of the worker whose client has disconnected since the last call by any
  * process. It does not block. */
 typedef void hangup_gone(struct engine *e, unsigned worker, uint64_t wait);
-void hangup_look(struct engine *e, unsigned worker, hangup_gone *gone);
+void hangup_poll(struct engine *e, unsigned worker, hangup_gone *gone);
 
 #endif

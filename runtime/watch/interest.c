@@ -60,7 +60,7 @@ static void
 set_bit(struct bits b, bool on)
 {
     const uint64_t bit = 1ull << b.at % BITS;
-    if (on) /* before the key's read; pairs with interest_tell's fence */
+    if (on) /* before the key's read; pairs with interest_invalidate's fence */
         atomic_fetch_or(&b.words[b.at / BITS], bit);
     else
         atomic_fetch_and(&b.words[b.at / BITS], ~bit);
@@ -87,7 +87,7 @@ interest_set(struct engine *e, struct interest_workers_sh *workers, bool on)
 }
 
 bool
-interest_is_told(const struct engine *e)
+interest_is_tracking(const struct engine *e)
 {
     return atomic_load(&interest(e)->tracking.word[e->slot / BITS]) >> (e->slot % BITS) & 1;
 }
@@ -117,7 +117,7 @@ interest_open(const struct engine *e)
 bool
 interest_inherit(struct engine *e)
 {
-    if (!interest_is_told(e))
+    if (!interest_is_tracking(e))
         return false;
     interest_set(e, &interest(e)->broadcast, false);
     return true;
@@ -156,7 +156,7 @@ send_invalidation(struct engine *e, const uint64_t bits[WORDS], const struct mai
 }
 
 void
-interest_tell(struct engine *e, unsigned db, const char *key, size_t klen, uint64_t client)
+interest_invalidate(struct engine *e, unsigned db, const char *key, size_t klen, uint64_t client)
 {
     struct mail_changed head = {.client = client, .db_plus_1 = db + 1, .one = 1, .slot = e->slot};
     const uint64_t hash = shm_table_field_position(e->region, key, klen);
@@ -170,7 +170,7 @@ interest_tell(struct engine *e, unsigned db, const char *key, size_t klen, uint6
 }
 
 void
-interest_tell_all(struct engine *e, uint64_t client)
+interest_invalidate_all(struct engine *e, uint64_t client)
 {
     const struct mail_changed head = {.client = client};
     atomic_thread_fence(memory_order_seq_cst);

@@ -69,15 +69,16 @@ void interest_count(struct engine *e, uint8_t *counts, const char *key, size_t k
 /* Sets or clears this worker's bit. Read keys only after that. */
 void interest_set(struct engine *e, struct interest_workers_sh *workers, bool on);
 /* Does this slot's bit say that it has clients which track? */
-bool interest_is_told(const struct engine *e);
+bool interest_is_tracking(const struct engine *e);
 /* Clears this slot's broadcast bit. False: it had no clients that tracked. */
 bool interest_inherit(struct engine *e);
 
 /* ---- writers, in the transaction ------------------------------------------------------------- */
 
 /* Sends the invalidation for a key that `client` has changed (0: no client). */
-void interest_tell(struct engine *e, unsigned db, const char *key, size_t klen, uint64_t client);
+void interest_invalidate(
+    struct engine *e, unsigned db, const char *key, size_t klen, uint64_t client);
 /* The same for a flush of one or all databases. */
-void interest_tell_all(struct engine *e, uint64_t client);
+void interest_invalidate_all(struct engine *e, uint64_t client);
 
 #endif

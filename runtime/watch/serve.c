@@ -57,7 +57,7 @@ serve_note(struct engine *e, unsigned shard, unsigned db, uint64_t position)
 }
 
 void
-serve_note_look(struct engine *e, unsigned shard, unsigned db, uint64_t position, uint64_t wait)
+serve_note_recheck(struct engine *e, unsigned shard, unsigned db, uint64_t position, uint64_t wait)
 {
     add_ready_key(
         e, &(struct ready_key){.position = position, .shard = shard, .db = db, .wait = wait});
@@ -100,7 +100,7 @@ struct serving {
     /* The last XREADGROUP that has found nothing at the present key. Hundreds of consumers may wait
      * for a group, and each new entry would run the commands of all. */
     struct wait_words in_vain;
-    bool is_asked[SHM_SLOTS_MAX]; /* hangup_look has run for this worker */
+    bool is_asked[SHM_SLOTS_MAX]; /* hangup_poll has run for this worker */
 };
 
 /* Takes the shards of its keys. False: the whole transaction runs again with them.
@@ -256,7 +256,7 @@ still_waits(struct serving *s, const struct shm_observer_sh *o)
         shm_mail_address(e->region, o->slot).generation == 0 || *cell != waits)
         return false;
     if (!s->is_asked[o->slot])
-        hangup_look(e, o->slot, note_gone);
+        hangup_poll(e, o->slot, note_gone);
     s->is_asked[o->slot] = true;
     return *cell == waits;
 }
@@ -269,7 +269,7 @@ serve_one(struct serving *s, const struct shm_observer_sh *o, unsigned type)
     struct buf reply;
     int64_t begun_ns = clock_ns();
     struct resp_out out = {.buf = &reply, .version = 2};
-    struct wait_letter head = {.number = o->id, .cell = wait_cell_of(o->state), .db = o->db};
+    struct wait_message head = {.number = o->id, .cell = wait_cell_of(o->state), .db = o->db};
     const struct shm_mail_address to = shm_mail_address(c->engine->region, o->slot);
     bool for_group = o->state & WAIT_FOR_GROUP, fits = awaited_type(o) == type;
     if (type == NO_TYPE && exec_cluster_is_split(c->engine, o->position)) {

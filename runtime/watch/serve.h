@@ -20,7 +20,7 @@ bool serve_may_gain(const char *event);
 void serve_note(struct engine *e, unsigned shard, unsigned db, uint64_t position);
 /* The key has not changed, but a client of this worker must check it again. Only the wait whose
  * observers have this id is served. */
-void serve_note_look(
+void serve_note_recheck(
     struct engine *e, unsigned shard, unsigned db, uint64_t position, uint64_t wait);
 /* As serve_note, for the only key of a stream's command. It has changed a group so that a waiting
  * reader may have an answer now. */

@@ -14,7 +14,7 @@ wait_start_ns(const struct shm_region *r, const struct shm_observer_sh *o)
 }
 
 void
-wait_send(struct engine *e, struct shm_mail_address to, const struct wait_letter *letter,
+wait_send(struct engine *e, struct shm_mail_address to, const struct wait_message *letter,
     const char *bytes, size_t n)
 {
     uint64_t *cell = wait_cell(e, to.slot, letter->cell);

@@ -7,7 +7,7 @@
  * Observers in the keys' shards (shm_observe.h) have the same number and name the cell. If the cell
  * has another number, the observer is left from an earlier wait. Each observer carries a command:
  * struct wait_what, then each word's length and bytes, then the start of the wait (clock_ns). The
- * reply goes to the client's worker after a struct wait_letter.
+ * reply goes to the client's worker after a struct wait_message.
  *
  * Process: workers, housekeeper. Locks: CHANNELS for the cells, except where a single store is
  * enough.
@@ -95,7 +95,7 @@ enum wait_unblocked {
     WAIT_UNBLOCKED_KEY_LEFT = 3 /* another node of the cluster may have the key now */
 };
 
-struct wait_letter {
+struct wait_message {
     uint64_t number;
     uint32_t cell;
     uint32_t unblocked;  /* enum wait_unblocked; 0: the reply follows */
@@ -104,7 +104,7 @@ struct wait_letter {
 };
 
 /* Serves the client with these bytes, if the transaction commits. */
-void wait_send(struct engine *e, struct shm_mail_address to, const struct wait_letter *letter,
+void wait_send(struct engine *e, struct shm_mail_address to, const struct wait_message *letter,
     const char *bytes, size_t n);
 
 #endif

@@ -464,7 +464,7 @@ search_call_run(struct cmd *c, const struct search_target *target, search_call_f
         xassert(done);
         cmd_leave_read(c);
     }
-    struct search_wait *wait = part_session_look(c->session, PART_search);
+    struct search_wait *wait = part_session_peek(c->session, PART_search);
     if (wait && !c->again && c->tx->want == SHM_WANT_NOTHING)
         wait->since_ns = 0;
     fanout_end(c);

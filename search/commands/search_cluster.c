@@ -72,7 +72,7 @@ search_cluster_awaits(struct cmd *c)
 bool
 search_cluster_is_asked(const struct cmd *c)
 {
-    const struct search_wait *wait = part_session_look(c->session, PART_search);
+    const struct search_wait *wait = part_session_peek(c->session, PART_search);
     return wait && wait->reports_flush;
 }
 

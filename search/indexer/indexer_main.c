@@ -296,7 +296,7 @@ indexer_sleep(struct indexer *x)
     uint64_t count;
     engine_publish(e);
     usage_publish(e);
-    sealed_look();
+    sealed_log_blocked();
     poll(wait_for, 2, soon ? RETRY_SLEEP_MS : IDLE_SLEEP_MS);
     ssize_t n = read(wait_for[0].fd, &count, sizeof count);
     (void)n; /* the region tells what is to be done */

@@ -2,9 +2,9 @@
  *
  * A plan sorts the partly filled spans of each class. The emptiest are sources, as many as the
  * others, the targets, have room for. A block does not know what refers to it, so the caller visits
- * every reference (runtime/memory/gather.h), and the blocks that lie in sources move. One pass
- * empties all sources. Blocks also leave the extents that are to be vacated (shm_span.h), while a
- * quarter of the headroom is free (shm_headroom.h).
+ * every reference (runtime/memory/compact_walk.h), and the blocks that lie in sources move. One
+ * pass empties all sources. Blocks also leave the extents that are to be vacated (shm_span.h),
+ * while a quarter of the headroom is free (shm_headroom.h).
  *
  * Mixed spans (shm_mixed.h) are planned like one class, but a block may find no gap, so they can
  * take several passes. In a shard with too many open classes, their last spans go into mixed ones.

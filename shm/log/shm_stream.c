@@ -244,7 +244,7 @@ shm_stream_take_over(
         atomic_store(&sh->first, first = end);
     for (uint64_t i = 0; i < SHM_STREAM_SPANS; i++)
         prune_bucket(s, &sh->span[i], first, end);
-    /* After an upgrade the table is empty (server/control_lasts.h), and this fills it. */
+    /* After an upgrade the table is empty (server/control_carryover.h), and this fills it. */
     for (uint64_t span = 0; span < committed; span++)
         if (is_stream_span(r, span) && !(is_kept(s, span, first, end) && insert_span(s, span)))
             free_span(r, span);

@@ -246,7 +246,7 @@ set_limit(int64_t maxmemory, enum evict_policy policy)
 {
     config_put(&engine.control->config.live, PARAM_MAXMEMORY, &(struct param_value){.number = maxmemory});
     config_put(&engine.control->config.live, PARAM_MAXMEMORY_POLICY, &(struct param_value){.number = policy});
-    evict_look(&engine, 0);
+    evict_refresh(&engine, 0);
 }
 
 /* Stores keys until the first ones are evicted. */
@@ -256,7 +256,7 @@ fill_cache(struct session *s, const struct kind *k)
     set_limit(CACHE_BYTES, strstr(k->name, "lrfu") ? EVICT_ALLKEYS_LRFU : EVICT_ALLKEYS_LRU);
     /* No loop begins new turns here, so eviction must not run out of time. */
     config_put(&engine.control->config.live, PARAM_MAXMEMORY_EVICTION_TENACITY, &(struct param_value){.number = 100});
-    for (uint32_t now_s = 0; engine.exec.evicted == 0; evict_look(&engine, ++now_s))
+    for (uint32_t now_s = 0; engine.exec.evicted == 0; evict_refresh(&engine, ++now_s))
         measure(s, &k->request, 1, true);
 }
 

@@ -21,7 +21,7 @@
 #include "runtime/exec/exec_ahead.h"
 #include "runtime/memory/expire.h"
 #include "runtime/watch/wait.h"
-#include "runtime/memory/gather.h"
+#include "runtime/memory/compact_walk.h"
 #include "runtime/pubsub/channels.h"
 #include "runtime/config/config.h"
 #include "runtime/server/control.h"
@@ -402,11 +402,11 @@ gather_once(struct rig *k, unsigned vacate_from)
 {
     atomic_store(&k->region.header->vacate_from, vacate_from);
     for (unsigned shard = 0; shard < k->region.nshards; shard++) {
-        struct gather walk;
-        gather_open(&walk, &k->engine, shard, true);
-        while (gather_step(&walk) == GATHER_MORE)
+        struct compact_walk walk;
+        compact_walk_open(&walk, &k->engine, shard, true);
+        while (compact_walk_step(&walk) == COMPACT_WALK_MORE)
             ;
-        gather_close(&walk);
+        compact_walk_close(&walk);
     }
     atomic_store(&k->region.header->vacate_from, 0);
 }

@@ -47,8 +47,8 @@ const struct command_row command_rows_geo[] = {
         .summary = "Returns or stores the members within a distance from a place.",
         KEY_SPECS(1, 1, 1,
             KEY_SPEC(1, 0, 1, KEY_RO | KEY_ACCESS),
-            KEY_BEHIND("STORE", 6, KEY_OW | KEY_UPDATE),
-            KEY_BEHIND("STOREDIST", 6, KEY_OW | KEY_UPDATE)),
+            KEY_AFTER_KEYWORD("STORE", 6, KEY_OW | KEY_UPDATE),
+            KEY_AFTER_KEYWORD("STOREDIST", 6, KEY_OW | KEY_UPDATE)),
         DEPRECATED("6.2.0", "`GEOSEARCH` and `GEOSEARCHSTORE` with BYRADIUS"),
         HISTORY({"6.2.0", "ANY after COUNT"}, {"7.0.0", "Units in upper case"}),
         ARGS(
@@ -90,8 +90,8 @@ const struct command_row command_rows_geo[] = {
         .summary = "Returns or stores the members within a distance from another.",
         KEY_SPECS(1, 1, 1,
             KEY_SPEC(1, 0, 1, KEY_RO | KEY_ACCESS),
-            KEY_BEHIND("STORE", 5, KEY_OW | KEY_UPDATE),
-            KEY_BEHIND("STOREDIST", 5, KEY_OW | KEY_UPDATE)),
+            KEY_AFTER_KEYWORD("STORE", 5, KEY_OW | KEY_UPDATE),
+            KEY_AFTER_KEYWORD("STOREDIST", 5, KEY_OW | KEY_UPDATE)),
         DEPRECATED("6.2.0", "`GEOSEARCH` and `GEOSEARCHSTORE` with BYRADIUS and FROMMEMBER"),
         HISTORY({"7.0.0", "Units in upper case"}),
         ARGS(

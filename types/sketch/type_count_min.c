@@ -214,7 +214,7 @@ section(
     struct head_sh h;
     memcpy(&h, head, sizeof h);
     *n = h.width * h.depth * sizeof(uint32_t);
-    return side == TYPE_FLAT_BEHIND ||
+    return side == TYPE_FLAT_AFTER ||
         (type_module_give_number(to, h.width) && type_module_give_number(to, h.depth) &&
             type_module_give_number(to, h.total));
 }

@@ -487,7 +487,7 @@ section(
     memcpy(&f, head, sizeof f);
     memcpy(&t, head, sizeof t);
     *n = f.kind == HEAD_FACTS ? 0 : t.bytes;
-    if (side == TYPE_FLAT_BEHIND)
+    if (side == TYPE_FLAT_AFTER)
         return true;
     if (f.kind == HEAD_TABLE)
         return type_module_give_number(to, t.buckets);

@@ -471,7 +471,7 @@ section(
     struct head_sh h;
     memcpy(&h, head, sizeof h);
     *n = counters_bytes(&h);
-    return side == TYPE_FLAT_BEHIND ||
+    return side == TYPE_FLAT_AFTER ||
         (type_module_give_number(to, h.k) && type_module_give_number(to, h.width) &&
             type_module_give_number(to, h.depth) && type_module_give_double(to, h.decay));
 }

@@ -178,7 +178,7 @@ cooler_sleep(struct cooler *c, int ms)
         c->usage_ns = clock_ns();
         engine_publish(&c->engine);
         usage_publish(&c->engine);
-        sealed_look();
+        sealed_log_blocked();
     }
     poll(&orders, 1, ms);
 }
@@ -190,7 +190,7 @@ cooler_turn(struct cooler *c)
     const int64_t now_ns = clock_ns();
     process_turned(&e->region->slots[e->slot]);
     atomic_store(&cold_shared(e->control)->alive_ns, now_ns);
-    evict_look(e, (uint32_t)(clock_wall_ms() / 1000));
+    evict_refresh(e, (uint32_t)(clock_wall_ms() / 1000));
     const uint64_t lacked_bytes = atomic_exchange(&cold_shared(e->control)->lacked_bytes, 0);
     if (lacked_bytes > 0)
         room_ask(e, lacked_bytes);

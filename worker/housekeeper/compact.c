@@ -79,7 +79,7 @@ end_walk(struct compact *c, const struct memory_use *h, int64_t now_ns)
     bool useful = c->bytes > h->idle / USE_PART || c->incomplete || (h->stuck > 0 && c->moved > 0);
     int64_t longer = 2 * c->pause_ns < PAUSE_MAX_NS ? 2 * c->pause_ns : PAUSE_MAX_NS;
     c->pause_ns = useful || longer < PAUSE_MIN_NS ? PAUSE_MIN_NS : longer;
-    gather_close(&c->walk);
+    compact_walk_close(&c->walk);
     c->moved = c->bytes = 0;
     c->incomplete = false;
     c->walks = false;
@@ -87,31 +87,31 @@ end_walk(struct compact *c, const struct memory_use *h, int64_t now_ns)
     c->ended_ns = now_ns;
 }
 
-static enum gather_result
+static enum compact_walk_result
 next_shard(struct compact *c, struct engine *e)
 {
     unsigned next = c->walk.move.shard + 1;
     c->moved += c->walk.move.moved;
     c->bytes += c->walk.move.bytes;
     c->incomplete |= c->walk.incomplete;
-    gather_close(&c->walk);
+    compact_walk_close(&c->walk);
     if (next == e->region->nshards)
-        return GATHER_DONE;
-    gather_open(&c->walk, e, next, true);
-    return GATHER_MORE;
+        return COMPACT_WALK_DONE;
+    compact_walk_open(&c->walk, e, next, true);
+    return COMPACT_WALK_MORE;
 }
 
 /* Takes steps until the turn's time is over. */
-static enum gather_result
+static enum compact_walk_result
 walk_until(struct compact *c, struct engine *e, int64_t until_ns)
 {
-    enum gather_result r = GATHER_MORE;
+    enum compact_walk_result r = COMPACT_WALK_MORE;
     if (!c->walks)
-        gather_open(&c->walk, e, 0, true);
+        compact_walk_open(&c->walk, e, 0, true);
     c->walks = true;
-    while (r == GATHER_MORE && clock_ns() < until_ns) {
-        r = gather_step(&c->walk);
-        if (r == GATHER_DONE)
+    while (r == COMPACT_WALK_MORE && clock_ns() < until_ns) {
+        r = compact_walk_step(&c->walk);
+        if (r == COMPACT_WALK_DONE)
             r = next_shard(c, e);
     }
     return r;
@@ -152,13 +152,13 @@ compact_turn(struct compact *c, struct engine *e, uint64_t stuck, uint64_t beyon
     }
     uint64_t moved = c->moved;
     mark_extents_to_vacate(e->region, h.stuck);
-    enum gather_result r = walk_until(c, e, now_ns + TURN_NS);
+    enum compact_walk_result r = walk_until(c, e, now_ns + TURN_NS);
     int64_t took_ns = clock_ns() - now_ns;
     latency_add(e, "active-defrag-cycle", (uint64_t)took_ns);
-    publish_defrag_stats(e, r == GATHER_DONE ? 0 : percent, c->moved - moved);
-    if (r == GATHER_DONE)
+    publish_defrag_stats(e, r == COMPACT_WALK_DONE ? 0 : percent, c->moved - moved);
+    if (r == COMPACT_WALK_DONE)
         end_walk(c, &h, now_ns);
     c->rests_ns = now_ns + took_ns +
-        (r == GATHER_DONE ? c->pause_ns : took_ns * (100 - percent) / percent);
+        (r == COMPACT_WALK_DONE ? c->pause_ns : took_ns * (100 - percent) / percent);
     return c->walks;
 }

@@ -1,4 +1,4 @@
-/* compact.h - decides when to defragment (gather.h), and how much of a core that may take.
+/* compact.h - decides when to defragment (compact_walk.h), and how much of a core that may take.
  *
  * runtime/memory/room_make.h compacts a full region. Two other conditions start a walk here:
  *
@@ -8,18 +8,18 @@
  *   next.
  * - The region is larger than region-size (region_size.h). Then the walk vacates the last extents.
  *
- * Process: housekeeper. Locks: gather.h's. Crash: a successor begins a new walk.
+ * Process: housekeeper. Locks: compact_walk.h's. Crash: a successor begins a new walk.
  */
 #ifndef KVSTASH_HOUSEKEEPER_COMPACT_H
 #define KVSTASH_HOUSEKEEPER_COMPACT_H
 
-#include "runtime/memory/gather.h"
+#include "runtime/memory/compact_walk.h"
 #include "runtime/server/engine.h"
 
 struct compact {
-    struct gather walk;
+    struct compact_walk walk;
     bool walks;
-    bool incomplete;       /* as in struct gather, for the shards so far; */
+    bool incomplete;       /* as in struct compact_walk, for the shards so far; */
     uint64_t moved, bytes; /* likewise */
     uint64_t idle;         /* unused bytes when the last walk ended, */
     int64_t ended_ns;      /* and when that was */

@@ -321,7 +321,7 @@ turn(struct housekeeper *k)
     spare_turn(k);
     observers_turn(k);
     bool busy = checks | reclaiming | (shm_gate_is_open(r) && expire_timed(k, wanted));
-    evict_look(&k->engine, (uint32_t)(clock_wall_ms() / 1000));
+    evict_refresh(&k->engine, (uint32_t)(clock_wall_ms() / 1000));
     busy |= shm_gate_is_open(r) && evict_ahead(&k->engine);
     /* Spans on their way back to the system do not count as free, so an empty region would be reported as exhausted. A request for
      * room takes them back. */

@@ -41,7 +41,7 @@ static void
 check_limit(struct refusal_spell *s, struct engine *e, enum refusal_limit limit, int64_t now)
 {
     struct refusals is;
-    refusals_look(e->region, limit, &is);
+    refusals_read(e->region, limit, &is);
     const bool more = is.count != s->seen;
     if (s->since_ms == 0 && more) {
         *s = (struct refusal_spell){.before = s->seen, .since_ms = now, .told_ms = now};
@@ -67,7 +67,7 @@ refusal_log_check(struct refusal_log *l, struct engine *e)
             check_limit(&l->spell[i], e, (enum refusal_limit)i, now);
             continue;
         }
-        refusals_look(e->region, (enum refusal_limit)i, &is);
+        refusals_read(e->region, (enum refusal_limit)i, &is);
         l->spell[i].seen = is.count;
     }
     l->begun = true;

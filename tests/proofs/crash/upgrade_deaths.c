@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "runtime/server/control.h"
-#include "runtime/server/control_lasts.h"
+#include "runtime/server/control_carryover.h"
 #include "shm/shm_check.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_page.h"
@@ -67,8 +67,8 @@ start(unsigned workers, uint64_t die)
         shm_region_reset_locks(&r);
         shm_crash_arm(die);
         bool done = r.header->core_version < SHM_CORE_COMMON
-            ? shm_upgrade(&r, control_bytes(workers, r.databases), control_lasts_take, &e)
-            : shm_page_renew(&r, control_bytes(workers, r.databases), control_lasts_take, &e);
+            ? shm_upgrade(&r, control_bytes(workers, r.databases), control_carryover_copy, &e)
+            : shm_page_renew(&r, control_bytes(workers, r.databases), control_carryover_copy, &e);
         if (!done)
             fail("upgrade", e.text);
         shm_crash_arm(0);

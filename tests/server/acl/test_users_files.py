@@ -165,7 +165,7 @@ def newest_is_kept(server, path):
 
 
 def at_once(server, path):
-    """Clients of one worker get each their own answer, though they share its errands."""
+    """Clients of one worker get each their own answer, though they share its master request."""
     write(path, BY_HAND)
     wrong = []
 

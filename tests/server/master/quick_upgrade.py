@@ -91,10 +91,12 @@ def scripts(folder):
 CHILD_DIED = "one of its processes died before it was ready"
 # After a good rehearsal: which function does what, and what the old program says of it.
 FAULTS = {
-    "crashes in the master": ({"control_lasts_take": "crash"}, "it crashed"),
+    "crashes in the master": ({"control_carryover_copy": "crash"}, "it crashed"),
     "refuses to start": ({"children_init": "no"}, "no memory for the table of children"),
     "crashes in a child": ({"worker_main": "crash"}, CHILD_DIED),
-    "hangs in the master": ({"control_lasts_take": "hang"}, "it was not ready within 10 seconds"),
+    "hangs in the master": (
+        {"control_carryover_copy": "hang"}, "it was not ready within 10 seconds"
+    ),
     "crashes in the persister": (
         {"persister_main": "crash"}, CHILD_DIED
     ),

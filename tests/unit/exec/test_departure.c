@@ -69,7 +69,7 @@ Test(departure, a_dead_workers_key_is_taken_over_once_and_not_too_early)
     departure_inherit(&engine);
     cr_assert(departure_is_left(&other, position(1)));
     cr_assert_not(departure_begin(&other, position(1)));
-    departure_look(&engine);
+    departure_tick(&engine);
     cr_assert(departure_begin(&other, position(1)));
     cr_assert_not(departure_is_left(&engine, position(1)));
     cr_assert_not(departure_begin(&engine, position(1)));
@@ -85,12 +85,12 @@ Test(departure, what_nobody_takes_over_is_forgotten)
     cr_assert(departure_begin(&engine, position(1)));
     departure_inherit(&engine);
     for (unsigned i = 1; i < DEPARTURE_LEFT; i++)
-        departure_look(&engine);
+        departure_tick(&engine);
     cr_assert(departure_is_left(&other, position(1))); /* who asks is about to take it over */
-    departure_look(&engine);
+    departure_tick(&engine);
     cr_assert(departure_has(&engine, position(1)));
     for (unsigned i = 1; i < DEPARTURE_LEFT; i++)
-        departure_look(&engine);
+        departure_tick(&engine);
     cr_assert_not(departure_any(engine.control));
     cr_assert(departure_begin(&engine, position(1)));
     departure_inherit(&engine);

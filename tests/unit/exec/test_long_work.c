@@ -5,7 +5,7 @@
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/exec_keys.h"
 #include "runtime/exec/exec_tx.h"
-#include "runtime/exec/exec_way.h"
+#include "runtime/exec/exec_dispatch.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/long/exec_offload.h"
 #include "runtime/long/long_queue.h"
@@ -34,7 +34,7 @@ run(command_fn *function, uint64_t flags, const char *words)
         row.first = row.last = row.step = 0;
     struct cmd c = cmd_of(&k.engine, &k.session, &row, line.argc, line.argv, &out);
     cr_assert(exec_find_keys(&c, 0));
-    enum exec_result result = exec_way(&c);
+    enum exec_result result = exec_dispatch(&c);
     cr_assert(!k.engine.tx.active && !k.engine.tx.reading);
     rig_line_free(&line);
     return result;

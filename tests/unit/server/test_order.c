@@ -91,10 +91,10 @@ Test(order, who_is_refused_comes_again_to_ask)
     cr_assert_eq(order_last(order_of(engine.control, ORDER_RELOAD)).what, 5);
 }
 
-Test(order, each_worker_has_an_errand_of_its_own)
+Test(order, each_worker_has_a_master_request_of_its_own)
 {
     unsigned answer;
-    session.awaits = order_ask(&engine, ORDER_ERRAND, 2);
+    session.awaits = order_ask(&engine, ORDER_MASTER_REQUEST, 2);
     cr_assert_eq(woken_master, 1);
     cr_assert(order_is_open(order_of_worker(engine.control, SLOT)));
     cr_assert(!order_is_open(order_of_worker(engine.control, 0)));

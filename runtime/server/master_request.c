@@ -1,5 +1,5 @@
-/* errand.c - see errand.h. */
-#include "runtime/server/errand.h"
+/* master_request.c - see master_request.h. */
+#include "runtime/server/master_request.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -17,7 +17,7 @@
 static int texts = -1; /* inherited by all processes */
 
 bool
-errand_open(void)
+master_request_open(void)
 {
     texts = memfd_create("kvstash-texts", MFD_CLOEXEC);
     return texts >= 0;
@@ -58,7 +58,7 @@ read_at(off_t at, void *to, size_t n)
 }
 
 bool
-errand_put_text(unsigned slot, const char *text, size_t n)
+master_request_put_text(unsigned slot, const char *text, size_t n)
 {
     uint64_t len = n;
     if (n > TEXT_MAX) {
@@ -71,7 +71,7 @@ errand_put_text(unsigned slot, const char *text, size_t n)
 
 /* Reading a text frees its memory. */
 bool
-errand_take_text(unsigned slot, struct buf *text)
+master_request_take_text(unsigned slot, struct buf *text)
 {
     uint64_t len;
     if (!read_at(offset_of_slot(slot), &len, sizeof len))
@@ -92,24 +92,24 @@ errand_take_text(unsigned slot, struct buf *text)
 
 /* False: the request was not sent. *error is 0 if a later try may succeed. */
 static bool
-send_request(struct cmd *c, enum errand_kind kind, const struct buf *text, int *error)
+send_request(struct cmd *c, enum master_request_kind kind, const struct buf *text, int *error)
 {
     struct engine *e = c->engine;
     *error = 0;
     if (order_is_open(order_of_worker(e->control, e->slot)))
         return false;
-    if (!errand_put_text(e->slot, text->data, text->len)) {
+    if (!master_request_put_text(e->slot, text->data, text->len)) {
         *error = errno;
         return false;
     }
-    c->session->awaits = order_ask(e, ORDER_ERRAND, kind);
+    c->session->awaits = order_ask(e, ORDER_MASTER_REQUEST, kind);
     return true;
 }
 
 /* If another client has sent a request since, this one's text and error are overwritten. Then it
  * sends this one again. */
 bool
-errand_run(struct cmd *c, enum errand_kind kind, struct buf *text, int *error)
+master_request_run(struct cmd *c, enum master_request_kind kind, struct buf *text, int *error)
 {
     const struct engine *e = c->engine;
     unsigned answer;
@@ -118,7 +118,7 @@ errand_run(struct cmd *c, enum errand_kind kind, struct buf *text, int *error)
         return *error != 0;
     }
     uint64_t last = order_last(order_of_worker(e->control, e->slot)).number;
-    bool own = c->session->awaits == order_awaits(ORDER_ERRAND, last);
+    bool own = c->session->awaits == order_awaits(ORDER_MASTER_REQUEST, last);
     if (!order_wait(c, &answer))
         return false;
     c->again = !own;
@@ -126,13 +126,14 @@ errand_run(struct cmd *c, enum errand_kind kind, struct buf *text, int *error)
         return false;
     *error = (int)answer;
     buf_clear(text, 0);
-    if (*error == 0 && kind >= ERRAND_LOAD_USERS && !errand_take_text(e->slot, text))
+    if (*error == 0 && kind >= MASTER_REQUEST_LOAD_USERS &&
+        !master_request_take_text(e->slot, text))
         *error = errno;
     return true;
 }
 
 const char *
-errand_error_text(int error)
+master_request_error_text(int error)
 {
     return error == EMEDIUMTYPE ? "the server cannot rewrite YAML; edit the file and send SIGHUP"
                                 : strerror(error);

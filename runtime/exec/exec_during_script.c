@@ -1,10 +1,10 @@
-/* exec_beside.c - see exec_beside.h. */
-#include "runtime/exec/exec_beside.h"
+/* exec_during_script.c - see exec_during_script.h. */
+#include "runtime/exec/exec_during_script.h"
 
 #include "runtime/call/cmd.h"
 
 enum exec_result
-exec_beside(const struct check_request *q)
+exec_during_script(const struct check_request *q)
 {
     struct cmd c = cmd_of(q->engine, q->session, q->row, q->argc, q->argv, q->out);
     size_t mark = q->out->buf->len;

@@ -1,4 +1,5 @@
-/* exec_way.c - chooses how a command runs, and handles its commit or retry (see exec_way.h).
+/* exec_dispatch.c - chooses how a command runs, and handles its commit or retry (see
+ * exec_dispatch.h).
  *
  * A command with keys runs on private copies of its keys' entries without any lock (exec_copy.h), under
  * the locks of its shards for reading, or in a transaction. One without keys runs without locks and takes
@@ -7,7 +8,7 @@
  * Process: workers, loaders. Locks: takes and drops the shards' locks. Crash: what was changed is
  * the transaction's.
  */
-#include "runtime/exec/exec_way.h"
+#include "runtime/exec/exec_dispatch.h"
 
 #include <string.h>
 
@@ -21,10 +22,10 @@
 #include "runtime/long/exec_offload.h"
 #include "runtime/exec/exec_refuse.h"
 #include "runtime/exec/exec_tx.h"
-#include "runtime/exec/late.h"
+#include "runtime/exec/after_read.h"
 #include "runtime/long/long_queue.h"
 #include "runtime/long/long_read.h"
-#include "runtime/exec/looks.h"
+#include "runtime/exec/lookup_counts.h"
 #include "runtime/exec/multi.h"
 #include "runtime/exec/ttl_rule.h"
 #include "runtime/exec/write_hold.h"
@@ -85,7 +86,7 @@ enter_key_shards(struct cmd *c)
 static void
 read_under_locks(struct cmd *c)
 {
-    const struct looks looks = looks_so_far(c->engine);
+    const struct lookup_counts looks = lookup_counts_save(c->engine);
     enter_key_shards(c);
     if (c->tx->want == SHM_WANT_SHARD)
         refuse_shard(c, c->tx->refused);
@@ -93,7 +94,7 @@ read_under_locks(struct cmd *c)
         c->row->run(c);
     cmd_leave_read(c);
     if (__builtin_expect(c->tx->want != SHM_WANT_NOTHING, 0))
-        looks_forget(c->engine, &looks);
+        lookup_counts_restore(c->engine, &looks);
 }
 
 /* The command has read compressed values, and has no transaction. */
@@ -127,7 +128,7 @@ run_reading(struct cmd *c)
 }
 
 bool
-exec_way_comes_again(const struct shm_tx *tx)
+exec_dispatch_must_retry(const struct shm_tx *tx)
 {
     switch (tx->want) {
     case SHM_WANT_POOL:
@@ -144,7 +145,7 @@ exec_way_comes_again(const struct shm_tx *tx)
 }
 
 void
-exec_way_refuse(struct engine *e, struct resp_out *out)
+exec_dispatch_reply_oom(struct engine *e, struct resp_out *out)
 {
     refusals_count(e->region, refusals_of(&e->tx));
     resp_out_error(out, EXEC_OOM_TEXT);
@@ -219,7 +220,7 @@ handle_failed_commit(struct cmd *c, size_t mark)
         (c->row->flags & (CMD_WRITE | CMD_DENYOOM)) == CMD_WRITE;
     uint64_t block_spans = tx->want == SHM_WANT_LIMIT && c->runs_others ? tx->aborted_spans : 0;
     ask_for_room(c);
-    if (exec_way_comes_again(tx))
+    if (exec_dispatch_must_retry(tx))
         return EXEC_AGAIN;
     if (tx->want == SHM_WANT_SHARD)
         refuse_shard(c, tx->refused);
@@ -230,7 +231,7 @@ handle_failed_commit(struct cmd *c, size_t mark)
     else if (block_spans >= LARGE_BLOCK_SPANS)
         refuse_large_block(c, block_spans);
     else
-        exec_way_refuse(c->engine, c->out);
+        exec_dispatch_reply_oom(c->engine, c->out);
     c->failed = true;
     return EXEC_DONE;
 }
@@ -360,7 +361,7 @@ commit_command(struct cmd *c, size_t mark)
 }
 
 enum exec_result
-exec_way_end(struct cmd *c, size_t mark)
+exec_dispatch_end(struct cmd *c, size_t mark)
 {
     if (!commit_command(c, mark))
         return handle_failed_commit(c, mark);
@@ -392,7 +393,7 @@ static APART enum exec_result
 run_storing(struct cmd *c, size_t mark)
 {
     struct shm_tx *tx = c->tx;
-    const struct looks looks = looks_so_far(c->engine);
+    const struct lookup_counts looks = lookup_counts_save(c->engine);
     shm_tx_abort(tx); /* it has changed nothing, or little (XREADGROUP) */
     buf_truncate(c->out->buf, mark);
     c->stores_apart = false;
@@ -409,10 +410,10 @@ run_storing(struct cmd *c, size_t mark)
     bool unchanged = !tx->active && tx->want == SHM_WANT_NOTHING && !type_cold_has_failed();
     bool must_wait = unchanged && c->out->buf->len == mark; /* others have taken all elements */
     if (must_wait || tx->want != SHM_WANT_NOTHING)
-        looks_forget(c->engine, &looks);
+        lookup_counts_restore(c->engine, &looks);
     if (expired || must_wait || tx->want == SHM_WANT_POOL || tx->want == SHM_WANT_LIMIT)
         return run_in_place(c, mark);
-    enum exec_result result = unchanged ? EXEC_DONE : exec_way_end(c, mark);
+    enum exec_result result = unchanged ? EXEC_DONE : exec_dispatch_end(c, mark);
     stored_leave(c);
     return result;
 }
@@ -423,15 +424,15 @@ run_writing(struct cmd *c)
     size_t mark = c->out->buf->len;
     if (!exec_tx_begin(c->engine))
         return EXEC_AGAIN;
-    const struct looks looks = looks_so_far(c->engine);
+    const struct lookup_counts looks = lookup_counts_save(c->engine);
     enter_key_shards(c);
     if (c->tx->want == SHM_WANT_NOTHING && !exec_offload(c))
         c->row->run(c);
     if (__builtin_expect(c->tx->want != SHM_WANT_NOTHING, 0))
-        looks_forget(c->engine, &looks);
+        lookup_counts_restore(c->engine, &looks);
     if (__builtin_expect(c->stores_apart, 0))
         return run_storing(c, mark);
-    enum exec_result result = exec_way_end(c, mark);
+    enum exec_result result = exec_dispatch_end(c, mark);
     if (__builtin_expect(!c->again, 1) || result != EXEC_DONE)
         return result;
     buf_truncate(c->out->buf, mark);
@@ -453,8 +454,9 @@ run_without_keys(struct cmd *c)
 {
     size_t mark = c->out->buf->len;
     bool once = must_not_run_twice(c->row);
-    xassert(!c->engine->exec.busy); /* it would commit a script's transaction (exec_beside.h) */
-    conn_mark.changed |= once || !(c->row->flags & CMD_SAYS_ONLY);
+    xassert(
+        !c->engine->exec.busy); /* it would commit a script's transaction (exec_during_script.h) */
+    conn_mark.changed |= once || !(c->row->flags & CMD_REPLIES_ONLY);
     if (once) /* after the command the worker notes that it has run */
         conn_mark_once();
     c->tx->want = SHM_WANT_NOTHING;
@@ -462,7 +464,7 @@ run_without_keys(struct cmd *c)
         return EXEC_AGAIN;
     c->row->run(c);
     if (c->tx->active || c->tx->want != SHM_WANT_NOTHING || type_cold_has_failed())
-        return exec_way_end(c, mark);
+        return exec_dispatch_end(c, mark);
     if (c->again)
         buf_truncate(c->out->buf, mark);
     return c->again ? EXEC_AGAIN : EXEC_DONE;
@@ -547,7 +549,7 @@ run_prepared(struct cmd *c)
     c->tx->want = SHM_WANT_NOTHING;
     if (prepared_make(c))
         return run_once(c);
-    return exec_way_comes_again(c->tx) ? EXEC_AGAIN : EXEC_DONE;
+    return exec_dispatch_must_retry(c->tx) ? EXEC_AGAIN : EXEC_DONE;
 }
 
 /* Continues a try after its first run, with any further runs that can follow at once. */
@@ -584,7 +586,7 @@ finish_try(struct cmd *c, enum exec_result result)
 }
 
 enum exec_result
-exec_way(struct cmd *c)
+exec_dispatch(struct cmd *c)
 {
     const bool has_past = __builtin_expect(c->session->ticket != NULL, 0);
     if (has_past)

@@ -1,9 +1,9 @@
-/* gather.c - see gather.h.
+/* compact_walk.c - see compact_walk.h.
  *
  * A cursor advances only if the transaction's budget was enough for all that lay there. Otherwise
  * the next step visits the same blocks again, and those that have moved cost nothing.
  */
-#include "runtime/memory/gather.h"
+#include "runtime/memory/compact_walk.h"
 
 #include "runtime/long/long_read.h"
 #include "runtime/value/type_hash.h"
@@ -15,7 +15,7 @@
 #define SEGMENT_SLOTS (SHM_SEGMENT_BUCKETS_MAX * SHM_BUCKET_SLOTS)
 
 struct compact_step {
-    struct gather *gather;
+    struct compact_walk *walk;
     struct shm_move *move;
     struct shm_region *region;
     int looks;
@@ -141,10 +141,10 @@ compact_part(struct compact_step *s, struct type_root_sh *root, unsigned part, u
 
 /* True: s->large is done. */
 static bool
-compact_large(struct compact_step *s, struct gather_cursor *at)
+compact_large(struct compact_step *s, struct compact_walk_cursor *at)
 {
     if (type_root(s->region, s->large)->members.keep) {
-        s->gather->incomplete = true;
+        s->walk->incomplete = true;
         return true;
     }
     struct type_root_sh *root = shm_at(
@@ -168,8 +168,8 @@ static void
 compact_key(void *arg, uint64_t position, struct shm_place *p)
 {
     struct compact_step *s = arg;
-    if (long_read_has(s->gather->engine, s->gather->at.db, position, p->entry)) {
-        s->gather->incomplete = true;
+    if (long_read_has(s->walk->engine, s->walk->at.db, position, p->entry)) {
+        s->walk->incomplete = true;
         return;
     }
     compact_entry(s, p);
@@ -203,7 +203,7 @@ compact_segment(
     struct compact_step *s, const struct shm_tree *keys, const struct shm_segment_sh *segment)
 {
     shm_off entries[SEGMENT_SLOTS];
-    if (long_read_any(s->gather->engine))
+    if (long_read_any(s->walk->engine))
         return false;
     const unsigned n = list_entries(s->region, segment, entries);
     for (unsigned i = 0; i < n && shm_move_may_continue(s->move); i++) {
@@ -225,7 +225,7 @@ compact_segment(
 
 /* True: the tree is done. */
 static bool
-compact_keys(struct compact_step *s, const struct shm_tree *keys, struct gather_cursor *at)
+compact_keys(struct compact_step *s, const struct shm_tree *keys, struct compact_walk_cursor *at)
 {
     const struct shm_segment_sh *segment = NULL;
     while (take_step_budget(s)) {
@@ -243,30 +243,30 @@ compact_keys(struct compact_step *s, const struct shm_tree *keys, struct gather_
             return false;
         if (s->large) {
             if (s->large_position != at->key)
-                *at = (struct gather_cursor){.db = at->db, .key = s->large_position};
+                *at = (struct compact_walk_cursor){.db = at->db, .key = s->large_position};
             if (!compact_large(s, at))
                 return false;
             next = at->key + 1;
         }
         if (next == 0 || shm_region_shard(s->region, next) != keys->shard)
             return true;
-        *at = (struct gather_cursor){.db = at->db, .key = next};
+        *at = (struct compact_walk_cursor){.db = at->db, .key = next};
     }
     return false;
 }
 
 static void
-begin_database(struct gather *g, unsigned db)
+begin_database(struct compact_walk *g, unsigned db)
 {
     const uint64_t first = (uint64_t)g->move.shard << 1 << (63 - g->engine->region->shard_bits);
-    g->at = (struct gather_cursor){.db = db, .key = first};
+    g->at = (struct compact_walk_cursor){.db = db, .key = first};
 }
 
 static void
-compact_locked(struct gather *g)
+compact_locked(struct compact_walk *g)
 {
     struct shm_region *r = g->engine->region;
-    struct compact_step s = {.gather = g, .move = &g->move, .region = r, .looks = STEP_LOOKS};
+    struct compact_step s = {.walk = g, .move = &g->move, .region = r, .looks = STEP_LOOKS};
     if (g->at.db == r->databases) { /* or a folded class would keep its empty span, and refill it */
         shm_alloc_give_spare(g->move.tx, g->move.shard);
         return;
@@ -285,7 +285,7 @@ compact_locked(struct gather *g)
 }
 
 void
-gather_open(struct gather *g, struct engine *e, unsigned shard, bool merges)
+compact_walk_open(struct compact_walk *g, struct engine *e, unsigned shard, bool merges)
 {
     xassert(shard < e->region->nshards);
     g->engine = e;
@@ -294,27 +294,27 @@ gather_open(struct gather *g, struct engine *e, unsigned shard, bool merges)
     begin_database(g, 0);
 }
 
-enum gather_result
-gather_step(struct gather *g)
+enum compact_walk_result
+compact_walk_step(struct compact_walk *g)
 {
     struct shm_tx *tx = g->move.tx;
-    const struct gather_cursor before = g->at;
+    const struct compact_walk_cursor before = g->at;
     const uint16_t shard = (uint16_t)g->move.shard;
     if (!shm_tx_begin(tx))
-        return GATHER_LATER;
+        return COMPACT_WALK_LATER;
     shm_tx_enter(tx, &shard, 1);
     if (tx->want == SHM_WANT_NOTHING)
         compact_locked(g);
     if (tx->want != SHM_WANT_NOTHING)
         shm_tx_abort(tx);
     else if (shm_tx_commit(tx))
-        return before.db == tx->region->databases ? GATHER_DONE : GATHER_MORE;
+        return before.db == tx->region->databases ? COMPACT_WALK_DONE : COMPACT_WALK_MORE;
     g->at = before;
-    return tx->want == SHM_WANT_SHARD ? GATHER_DONE : GATHER_LATER;
+    return tx->want == SHM_WANT_SHARD ? COMPACT_WALK_DONE : COMPACT_WALK_LATER;
 }
 
 void
-gather_close(struct gather *g)
+compact_walk_close(struct compact_walk *g)
 {
     shm_move_close(&g->move);
 }

@@ -1,5 +1,5 @@
-/* late.c - see late.h. */
-#include "runtime/exec/late.h"
+/* after_read.c - see after_read.h. */
+#include "runtime/exec/after_read.h"
 
 #include <string.h>
 
@@ -10,8 +10,8 @@
 #include "runtime/exec/own_write.h"
 #include "runtime/memory/cold.h"
 
-#define LATE_KEPT 4096u
-#define LATE_MAX (1u << 20) /* bytes of notes; further ones are dropped */
+#define NOTES_KEPT 4096u
+#define NOTES_MAX (1u << 20) /* bytes of notes; further ones are dropped */
 
 struct note {
     uint32_t kind, db;
@@ -25,14 +25,15 @@ pad8(size_t n)
 }
 
 void
-late_note(struct engine *e, enum late_kind kind, unsigned db, const char *key, size_t klen)
+after_read_note(
+    struct engine *e, enum after_read_kind kind, unsigned db, const char *key, size_t klen)
 {
     const struct note note = {.kind = kind, .db = db, .klen = klen};
-    if (e->late.len > LATE_MAX || !buf_reserve(&e->late, sizeof note + pad8(klen)))
+    if (e->after_read.len > NOTES_MAX || !buf_reserve(&e->after_read, sizeof note + pad8(klen)))
         return;
-    buf_append(&e->late, &note, sizeof note);
-    buf_append(&e->late, key, klen);
-    e->late.len += pad8(klen) - klen;
+    buf_append(&e->after_read, &note, sizeof note);
+    buf_append(&e->after_read, key, klen);
+    e->after_read.len += pad8(klen) - klen;
 }
 
 /* A lookup for writing deletes an expired key. False: not now. */
@@ -59,30 +60,31 @@ publish_miss(struct engine *e, const struct note *note)
     struct cmd c;
     if (!own_write_begin(&c, e, NULL, 0, 0))
         return false;
-    events_tell(e, note->db, (const char *)(note + 1), note->klen, "keymiss");
+    events_publish(e, note->db, (const char *)(note + 1), note->klen, "keymiss");
     return own_write_commit(&c);
 }
 
 /* It leaves an expired key to the sweep if it cannot delete it now. Events wait for room in
  * mailboxes, and keep their order. */
 void
-late_do(struct engine *e)
+after_read_run(struct engine *e)
 {
-    struct buf notes = e->late;
+    struct buf notes = e->after_read;
     bool expires = !exec_keeps_keys(e); /* as in Redis, nothing changes in a pause */
     size_t at = notes.off;
     while (at < notes.len) {
         const struct note *note = (const struct note *)(const void *)(notes.data + at);
-        if (note->kind == LATE_EXPIRED && expires)
+        if (note->kind == AFTER_READ_EXPIRED && expires)
             delete_expired(e, note);
-        if (note->kind == LATE_COLD)
+        if (note->kind == AFTER_READ_COLD)
             cold_warm(e, note->db, (const char *)(note + 1), note->klen);
-        if (note->kind == LATE_MISSED && !publish_miss(e, note) && e->tx.want == SHM_WANT_MAIL)
+        if (note->kind == AFTER_READ_MISSED && !publish_miss(e, note) &&
+            e->tx.want == SHM_WANT_MAIL)
             break;
         at += sizeof *note + pad8(note->klen);
     }
     buf_consume(&notes, at - notes.off);
     if (buf_pending(&notes) == 0)
-        buf_clear(&notes, LATE_KEPT);
-    e->late = notes;
+        buf_clear(&notes, NOTES_KEPT);
+    e->after_read = notes;
 }
