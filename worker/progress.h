@@ -4,8 +4,8 @@
  * The successor relies on these rules:
  *   - Before the worker reads a socket, the record names the shared buffer for the bytes.
  *   - Before a request runs, the record names the shared buffer for the replies.
- *   - A commit notes its request (exec/exec_dispatch.c). The record's `place` has it too before requests
- *     of another connection run, and before replies are sent.
+ *   - A commit notes its request (exec/exec_dispatch.c). The record's `place` has it too before
+ *     requests of another connection run, and before replies are sent.
  *   - A request that changes the session is done when the session is saved; one store does both.
  * Requests after the last note run again: they have changed nothing, and their replies are not
  * sent.

@@ -237,14 +237,14 @@ region_open_holds_nothing(const struct shm_region *r)
     return state == SHM_REGION_CREATING || state == SHM_REGION_LOADING;
 }
 
-/* Does a version serve the region from which this one cannot take over? 0.10.0 was the first to list LAST_REPLICA_HISTORY. */
+/* Does a version serve the region from which this one cannot take over? 0.10.0 was the first to list CARRYOVER_REPLICA_HISTORY. */
 static bool
 is_of_too_old_server(const struct shm_region *r, struct shm_error *e)
 {
     const struct control_carryover_sh *lasts = r->shared;
     const uint32_t count = r->header->core_version < SHM_CORE_VERSION ? 0 : lasts->count;
     for (uint32_t i = 0; i < count && i < CONTROL_CARRYOVER_MAX; i++)
-        if (lasts->last[i].number == LAST_REPLICA_HISTORY)
+        if (lasts->last[i].number == CARRYOVER_REPLICA_HISTORY)
             return false;
     fail(e, "the running server " VERSION_TOO_OLD);
     return true;

@@ -454,8 +454,8 @@ run_without_keys(struct cmd *c)
 {
     size_t mark = c->out->buf->len;
     bool once = must_not_run_twice(c->row);
-    xassert(
-        !c->engine->exec.busy); /* it would commit a script's transaction (exec_during_script.h) */
+    /* it would commit a script's transaction (exec_during_script.h) */
+    xassert(!c->engine->exec.busy);
     conn_mark.changed |= once || !(c->row->flags & CMD_REPLIES_ONLY);
     if (once) /* after the command the worker notes that it has run */
         conn_mark_once();

@@ -22,8 +22,8 @@ enum master_request_kind {
     MASTER_REQUEST_REWRITE_ALL, /* the same with all parameters, also those that nobody has set */
     MASTER_REQUEST_SAVE_USERS,  /* writes the text, the users' lines, to aclfile */
     MASTER_REQUEST_LOAD_USERS,  /* reads aclfile into the text */
-    MASTER_REQUEST_FIND_HOST, /* replaces a host name with its numeric addresses; each ends with a NUL */
-    MASTER_REQUEST_FREE_DISK, /* returns the numbers of KVSTASH PRECHECK DISK as text */
+    MASTER_REQUEST_FIND_HOST,   /* a name becomes its numeric addresses; all end with a NUL */
+    MASTER_REQUEST_FREE_DISK,   /* returns the numbers of KVSTASH PRECHECK DISK as text */
 };
 
 /* The users' lines follow 8 bytes with the number of changes of users so far. The master needs it
