@@ -15,9 +15,11 @@
 
 #include "runtime/server/loading.h"
 
-/* path: a snapshot, an append-only file or a manifest, as source says. False: why is a sentence with file and remedy. */
+/* path: a snapshot, an append-only file or a manifest, as source says. False: why is a sentence
+ * with file and remedy. */
 bool load_verify_files(enum loading_source source, const char *path, char *why, size_t room);
-/* The same for a manifest. *ticket becomes the last one before its torn end, if kv-stash wrote its last increment. */
+/* The same for a manifest. *ticket becomes the last one before its torn end, if kv-stash wrote its
+ * last increment. */
 bool load_verify_log(const char *path, uint64_t *ticket, char *why, size_t room);
 
 #endif

@@ -180,7 +180,8 @@ on_readable_key(void *arg, const struct shm_entry_sh *key)
     s->write->copies.failed = false;
 }
 
-/* The sum may be wrong instead of a time, and one time is not worth all writes since the last save. */
+/* The sum may be wrong instead of a time, and one time is not worth all writes since the last
+ * save. */
 static void
 salvage_tree(void *arg)
 {

@@ -9,7 +9,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* fd: the caller keeps and closes it; -1: none. False: the socket is full, or its other end gone. */
+/* fd: the caller keeps and closes it; -1: none. False: the socket is full, or its other end
+ * gone. */
 bool fd_pass_give(int socket, const void *message, size_t n, int fd);
 /* The caller owns *fd; -1: the message had none. False: no message of n bytes waits. */
 bool fd_pass_take(int socket, void *message, size_t n, int *fd);

@@ -8,7 +8,8 @@
 
 #define FRACTION_BITS_MAX 60 /* of a scaled number, so that ten times its fraction fits a word */
 
-/* 10^decimal is about significand * 2^binary. Redis has every eighth power, and the choice counts. */
+/* 10^decimal is about significand * 2^binary. Redis has every eighth power, and the choice
+ * counts. */
 static const struct power {
     uint64_t significand;
     int binary, decimal;

@@ -5,7 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Writes the first address of the setting `bind` into `ip`; for a wildcard, that of the loopback. */
+/* Writes the first address of the setting `bind` into `ip`; for a wildcard, that of the
+ * loopback. */
 static inline void
 own_address_of(const char *bind, char *ip, size_t size)
 {

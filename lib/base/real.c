@@ -140,7 +140,8 @@ real_write_packed(double v, char text[REAL_CHARS])
 
 /* ---- a fixed number of places ---- */
 
-/* The fraction is m * 2^e, so its digits are m * 5^places / 2^-(e + places); that product is exact. */
+/* The fraction is m * 2^e, so its digits are m * 5^places / 2^-(e + places); that product is
+ * exact. */
 size_t
 real_write_fixed(double v, unsigned places, char text[REAL_CHARS])
 {

@@ -15,7 +15,8 @@
 /* Writes a number without a NUL; -0 has its sign, infinities are inf and -inf. Returns the
  * length. */
 size_t real_write(double v, char text[REAL_CHARS]);
-/* The same as Redis writes a score into a listpack: whole numbers up to 2^62 with all their digits, and no -0. */
+/* The same as Redis writes a score into a listpack: whole numbers up to 2^62 with all their digits,
+ * and no -0. */
 size_t real_write_packed(double v, char text[REAL_CHARS]);
 /* The fewest digits that read back as the same number, in the form of Redis 7.2 and later: 0.1, 1e-7,
  * 99999999999999990000000. Source: the replies of redis-server 8.0. */

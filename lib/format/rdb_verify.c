@@ -6,7 +6,8 @@
 #include "lib/json/json_cbor.h"
 #include "lib/json/json_parse.h"
 
-/* RedisJSON's encodings. The oldest is a tree of parts; the others begin with the whole document. */
+/* RedisJSON's encodings. The oldest is a tree of parts; the others begin with the whole
+ * document. */
 enum { JSON_AS_TREE = 0, JSON_AS_CBOR = 4 };
 
 struct document {

@@ -55,7 +55,8 @@ end_of_value(const struct split *s, size_t end)
     return end;
 }
 
-/* Hands out the text from `from` to s->at. inner: it ends by opening a value with this byte, or 0. */
+/* Hands out the text from `from` to s->at. inner: it ends by opening a value with this byte, or
+ * 0. */
 static bool
 split_emit(struct split *s, size_t from, char inner)
 {

@@ -193,7 +193,8 @@ uint32_t json_token_put_parts(struct buf *to, const char *bytes, size_t n);
 #define JSON_HEAD_MAX 9u
 uint32_t json_token_write_head(
     uint8_t to[JSON_HEAD_MAX], enum json_kind kind, uint32_t below, uint32_t count, bool wide);
-/* The head of an object with the index `id`, or a wide one without an index for 0; returns its size. */
+/* The head of an object with the index `id`, or a wide one without an index for 0; returns its
+ * size. */
 #define JSON_INDEXED_HEAD_MAX 13u
 uint32_t json_token_write_indexed_head(
     uint8_t to[JSON_INDEXED_HEAD_MAX], uint32_t below, uint32_t count, uint32_t id);

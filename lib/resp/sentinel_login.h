@@ -7,7 +7,8 @@
 
 /* The environment variable with "NAME PASSWORD" for the sentinel's own server. */
 #define SENTINEL_OWN_LOGIN_VARIABLE "KVSTASH_SENTINEL_LOGIN"
-/* For a kvstash-cli that a server or its sentinel runs: "HOST PORT NAME PASSWORD" for that server. */
+/* For a kvstash-cli that a server or its sentinel runs: "HOST PORT NAME PASSWORD" for that
+ * server. */
 #define TOOL_OWN_LOGIN_VARIABLE "KVSTASHCLI_OWN_LOGIN"
 /* In the data directory: an ACL file with the names and passwords of the server's users. */
 #define SENTINEL_USERS_FILE "kvstash-sentinel.users"

@@ -6,7 +6,7 @@
  * ID stays valid up to an offset, so that replicas of the old primary need no full sync.
  *
  *     workers      record changes in the log's rings           shm/log/shm_ring.h
- *     persister    writes the stream, and sync snapshots       persist/feed.h, persist/full_sync_save.h
+ *     persister    writes the stream, and sync snapshots       persist/feed.h, full_sync_save.h
  *     replicator   sends both to replicas, reads their ACKs    replicator/
  *
  * Process: see each field and function. Locks: none. Crash: each word is one store; fields that

@@ -19,7 +19,8 @@ struct tls_watch {
     bool warned;     /* the log already says why these contents are not in use */
 };
 
-/* True if the caller must read the files now. An interval of 0 means never; the clock is monotonic. */
+/* True if the caller must read the files now. An interval of 0 means never; the clock is
+ * monotonic. */
 bool tls_watch_is_due(struct tls_watch *w, int64_t interval_s, int64_t now_ms);
 /* Notes a reading; `found` is NULL if it failed. True if it differs from `in_use` and equals the
  * reading before. The caller then tries to use it, or reports the failure. */
