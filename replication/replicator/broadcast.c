@@ -33,6 +33,8 @@ struct broadcast {
     struct message *first, *last; /* some node lacks the first one */
     size_t bytes;                 /* memory of all queued messages */
     uint64_t added_bytes;         /* and of all that were ever queued */
+    uint64_t added_plain_bytes;   /* the same without those of SPUBLISH */
+    struct message *swept;        /* free_sent_sharded goes on after it; NULL: at `first` */
     bool open;                    /* the mailbox is open */
     struct node *nodes;
     uint64_t map; /* number of the cluster map that `nodes` comes from */
@@ -178,6 +180,8 @@ add(struct broadcast *b, const char *bytes, size_t len)
     b->bytes += memory_of(m);
     m->offset = b->added_bytes;
     b->added_bytes += memory_of(m);
+    m->plain_offset = b->added_plain_bytes;
+    b->added_plain_bytes += m->kind == CHANNELS_PLAIN ? memory_of(m) : 0;
     for (struct node *n = b->nodes; n; n = n->next)
         pubsub_link_add(n->link, m);
 }
@@ -188,15 +192,43 @@ is_lacking(const struct node *n, const struct message *m)
     return pubsub_link_first(n->link) == m;
 }
 
-static void
-remove_first(struct broadcast *b)
+static struct message **
+next_of(struct broadcast *b, struct message *m)
 {
-    struct message *m = b->first;
-    b->first = m->next;
-    if (!b->first)
-        b->last = NULL;
+    return m ? &m->next : &b->first;
+}
+
+/* `before` is NULL for the first message. */
+static void
+remove_after(struct broadcast *b, struct message *before)
+{
+    struct message *m = *next_of(b, before);
+    *next_of(b, before) = m->next;
+    if (b->last == m)
+        b->last = before;
+    if (b->swept == m)
+        b->swept = before;
     b->bytes -= memory_of(m);
     free(m);
+}
+
+/* Frees the messages of SPUBLISH that this shard's nodes have got, so that a slow node of another
+ * shard does not keep them in the queue. */
+static void
+free_sent_sharded(struct broadcast *b)
+{
+    uint64_t end = b->added_bytes;
+    for (const struct node *n = b->nodes; n; n = n->next) {
+        const struct message *m = pubsub_link_first(n->link);
+        /* A node that has just left the shard may be in the middle of such a message. */
+        if (m && (pubsub_link_node(n->link)->same_group || m->kind == CHANNELS_SHARD))
+            end = MIN(end, m->offset);
+    }
+    for (struct message *m; (m = *next_of(b, b->swept)) != NULL && m->offset < end;)
+        if (m->kind == CHANNELS_SHARD)
+            remove_after(b, b->swept);
+        else
+            b->swept = m;
 }
 
 /* Frees the messages that have been sent to all nodes. */
@@ -209,8 +241,9 @@ free_sent(struct broadcast *b)
             n = n->next;
         if (n)
             break;
-        remove_first(b);
+        remove_after(b, NULL);
     }
+    free_sent_sharded(b);
     atomic_store_explicit(&b->sh->waits, b->bytes, memory_order_relaxed);
 }
 
@@ -233,8 +266,8 @@ is_too_much(const struct broadcast *b)
 {
     if (!b->first)
         return false;
-    const uint64_t between = b->first->next ? b->last->offset - b->first->next->offset : 0;
-    return between > publish_queue_limit(&b->r->engine) ||
+    const uint64_t ends = memory_of(b->first) + memory_of(b->last);
+    return b->bytes > publish_queue_limit(&b->r->engine) + ends ||
         clock_ns() - b->first->came_ns > pubsub_link_limit_ns(b->r);
 }
 
@@ -269,19 +302,25 @@ static uint64_t
 backlog_of(const struct broadcast *b, const struct node *n)
 {
     const struct message *m = pubsub_link_first(n->link);
-    if (!m || !m->next || n->missed > 0 || !pubsub_link_is_reading(n->link))
+    if (!m || n->missed > 0 || !pubsub_link_is_reading(n->link))
         return 0;
-    return b->added_bytes - m->next->offset;
+    if (pubsub_link_node(n->link)->same_group || m->kind == CHANNELS_SHARD)
+        return b->added_bytes - m->offset - memory_of(m);
+    return b->added_plain_bytes - m->plain_offset - memory_of(m);
 }
 
 /* `posted` is the workers' sum from before this process last took its mail. */
 static void
 settle(struct broadcast *b, uint64_t posted)
 {
-    uint64_t bytes = 0;
-    for (const struct node *n = b->nodes; n; n = n->next)
-        bytes = MAX(bytes, backlog_of(b, n));
-    atomic_store(&b->sh->settled, posted - bytes);
+    uint64_t all = 0, own_shard = 0;
+    for (const struct node *n = b->nodes; n; n = n->next) {
+        const uint64_t bytes = backlog_of(b, n);
+        all = MAX(all, bytes);
+        own_shard = MAX(own_shard, pubsub_link_node(n->link)->same_group ? bytes : 0);
+    }
+    atomic_store(&b->sh->settled[CHANNELS_SHARD], posted - own_shard);
+    atomic_store(&b->sh->settled[CHANNELS_PLAIN], posted - all);
 }
 
 /* ---- the mailbox ----------------------------------------------------------------------------- */
@@ -361,7 +400,7 @@ broadcast_close(struct broadcast *b)
     release_nodes(b);
     sweep_nodes(b);
     while (b->first)
-        remove_first(b);
+        remove_after(b, NULL);
     buf_destroy(&b->letter);
     free(b);
 }
@@ -372,7 +411,7 @@ broadcast_turn(struct broadcast *b)
     if (!b || !b->open)
         return;
     const uint64_t posted = atomic_load(&b->sh->posted);
-    if (posted == atomic_load(&b->sh->settled) &&
+    if (posted == atomic_load(&b->sh->settled[CHANNELS_PLAIN]) &&
         shm_mail_front(b->r->engine.region, b->r->engine.slot) ==
             shm_mail_end(b->r->engine.region, b->r->engine.slot))
         return;

@@ -25,7 +25,8 @@
 struct message {
     struct message *next;
     int64_t came_ns;
-    uint64_t offset; /* the memory of all earlier messages, in bytes */
+    uint64_t offset;       /* the memory of all earlier messages, in bytes */
+    uint64_t plain_offset; /* the same without those of SPUBLISH */
     enum channels_kind kind;
     size_t len;
     char bytes[];

@@ -1,8 +1,8 @@
 /* publish_share.h - decides which publishers of a cluster's node wait for a slow node.
  *
- * Nobody waits until the backlog fills half of the queue. From then on a client may have as many
- * bytes in the queue as are still free, as the ports of a network switch may (a dynamic threshold).
- * So the clients that fill the queue wait, however many they are, and a client that publishes little
+ * Nobody waits until the backlog fills half of the queue. From then on a client may have a quarter
+ * as many bytes in the queue as are still free; network switches call that a dynamic threshold. So
+ * the clients that fill the queue wait, however many they are, and a client that publishes little
  * does not. The last eighth of the queue stays free for scripts, which do not wait, and for messages
  * that other workers post at the same moment.
  *
@@ -40,13 +40,14 @@ publish_share_left(struct publish_share s, struct publish_queue q)
     return s;
 }
 
-/* Must the client wait with messages of `bytes`? */
+/* Must the client wait? The size of its next message does not count, or a large message would wait
+ * for as long as small ones take each byte that becomes free. */
 static inline bool
-publish_share_is_spent(const struct publish_share *s, struct publish_queue q, uint64_t bytes)
+publish_share_is_spent(const struct publish_share *s, struct publish_queue q)
 {
     const int64_t backlog = (int64_t)(q.posted - q.settled);
     return backlog > (int64_t)(q.limit / 2) &&
-        (uint64_t)backlog + publish_share_left(*s, q).bytes + bytes > q.limit / 8 * 7;
+        (uint64_t)backlog + 4 * publish_share_left(*s, q).bytes > q.limit / 8 * 7;
 }
 
 /* Counts a message of the client. `q` is the queue without that message. */

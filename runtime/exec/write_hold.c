@@ -71,33 +71,21 @@ write_hold_is_write(const struct check_request *q)
     return (q->flags & CMD_WRITE) || any_command(q, command_declares_write);
 }
 
-static uint64_t
-message_bytes(const struct command_row *row, int argc, const struct resp_arg *argv)
-{
-    if (!command_publishes(row))
-        return 0;
-    uint64_t bytes = PUBLISH_OVERHEAD_BYTES;
-    for (int i = 1; i < argc; i++)
-        bytes += argv[i].len;
-    return bytes;
-}
-
-/* 0: the request publishes nothing, unless a script does. */
-static uint64_t
-published_bytes(const struct check_request *q)
+static bool
+request_publishes(const struct check_request *q)
 {
     const struct multi *m = transaction_of(q);
-    uint64_t bytes = message_bytes(q->row, q->argc, q->argv);
     for (int i = 0; m && i < m->count; i++)
-        bytes += message_bytes(m->command[i].row, m->command[i].argc, m->command[i].argv);
-    return bytes;
+        if (command_publishes(m->command[i].row))
+            return true;
+    return command_publishes(q->row);
 }
 
 bool
 write_hold_pauses(const struct check_request *q)
 {
     return atomic_load(&q->engine->control->pause_all) || write_hold_may_write(q) ||
-        published_bytes(q) > 0;
+        request_publishes(q);
 }
 
 /* A sentinel sends PING on the same connection, and would take a delay for a failure. */
@@ -113,15 +101,18 @@ bool
 write_hold_throttles_message(const struct check_request *q)
 {
     /* A cluster's messages are not in the stream. */
-    return !q->engine->broadcasts && published_bytes(q) > 0 && !is_sentinel_hello(q) &&
+    return !q->engine->broadcasts && request_publishes(q) && !is_sentinel_hello(q) &&
         persist_is_throttled(q->engine);
 }
 
 bool
 write_hold_awaits_nodes(const struct check_request *q)
 {
-    const uint64_t bytes = published_bytes(q);
-    return bytes > 0 && publish_must_wait(q->engine, q->session, bytes) && !is_sentinel_hello(q);
+    if (!request_publishes(q) || is_sentinel_hello(q))
+        return false;
+    /* EXEC waits as PUBLISH does, whose backlog covers all nodes. */
+    const bool is_sharded = q->row->flags & CMD_NOT_KEYS;
+    return publish_must_wait(q->engine, q->session, is_sharded ? CHANNELS_SHARD : CHANNELS_PLAIN);
 }
 
 bool

@@ -81,18 +81,19 @@ publish_queue_limit(const struct engine *e)
 }
 
 static struct publish_queue
-queue_at(const struct engine *e, uint64_t posted)
+queue_at(const struct engine *e, enum channels_kind kind, uint64_t posted)
 {
     return (struct publish_queue){.limit = publish_queue_limit(e),
         .posted = posted,
-        .settled = atomic_load(&publish_shared(e->control)->settled)};
+        .settled = atomic_load(&publish_shared(e->control)->settled[kind])};
 }
 
 bool
-publish_must_wait(const struct engine *e, const struct session *s, uint64_t bytes)
+publish_must_wait(const struct engine *e, const struct session *s, enum channels_kind kind)
 {
-    const struct publish_queue q = queue_at(e, atomic_load(&publish_shared(e->control)->posted));
-    return publish_share_is_spent(&s->published, q, bytes) && !is_replicator_away(e);
+    const struct publish_queue q = queue_at(
+        e, kind, atomic_load(&publish_shared(e->control)->posted));
+    return publish_share_is_spent(&s->published, q) && !is_replicator_away(e);
 }
 
 void
@@ -105,9 +106,11 @@ publish_broadcast(struct engine *e, struct session *s, enum channels_kind kind, 
         atomic_fetch_add(&shared->dropped, 1);
         return;
     }
-    post(e, MAIL_BROADCAST, &head, channel, message, len);
+    /* Count it before the copy, so that other workers see a large message at once. */
     const uint64_t bytes = PUBLISH_OVERHEAD_BYTES + clen + len;
-    publish_share_add(&s->published, queue_at(e, atomic_fetch_add(&shared->posted, bytes)), bytes);
+    const uint64_t posted = atomic_fetch_add(&shared->posted, bytes);
+    publish_share_add(&s->published, queue_at(e, kind, posted), bytes);
+    post(e, MAIL_BROADCAST, &head, channel, message, len);
     e->exec.passed = NULL; /* the next message is checked again */
 }
 

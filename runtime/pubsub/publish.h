@@ -34,13 +34,13 @@ struct publish_sh {
     _Atomic uint64_t sent[2];      /* S of the replicator, as the rest */
     _Atomic uint64_t behind;       /* how often a node began to miss messages */
     _Atomic uint64_t links, waits; /* to nodes that take messages; bytes that wait for nodes */
-    /* Their difference is the backlog: the bytes that publishers may have to wait for. */
-    _Atomic uint64_t posted;  /* C: the workers add the bytes of each message */
-    _Atomic uint64_t settled; /* S of the replicator */
+    /* Their difference is the backlog: the bytes that publishers of a kind may have to wait for. */
+    _Atomic uint64_t posted;     /* C: the workers add the bytes of each message */
+    _Atomic uint64_t settled[2]; /* S of the replicator */
     _Atomic int64_t hello_ms; /* workers: the last message on PUBLISH_HELLO; monotonic; 0: none */
 };
 
-#define PUBLISH_OVERHEAD_BYTES 192u /* of a queued message, beside its channel and text */
+#define PUBLISH_OVERHEAD_BYTES 200u /* of a queued message, beside its channel and text */
 
 static inline struct publish_sh *
 publish_shared(const struct control_sh *c)
@@ -62,9 +62,9 @@ void publish_broadcast(struct engine *e, struct session *s, enum channels_kind k
     const char *channel, size_t clen, const char *message, size_t len);
 /* The bytes of messages that may wait for other nodes. */
 uint64_t publish_queue_limit(const struct engine *e);
-/* Must this client wait with messages of `bytes`, so that a node which still reads misses none?
+/* Must this client wait with a message of this kind, so that a node which still reads misses none?
  * Only in a cluster; call/publish_share.h has the rule. */
-bool publish_must_wait(const struct engine *e, const struct session *s, uint64_t bytes);
+bool publish_must_wait(const struct engine *e, const struct session *s, enum channels_kind kind);
 
 enum publish_result {
     PUBLISH_SENT,

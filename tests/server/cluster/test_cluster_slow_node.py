@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Publishers wait for a node behind a slow link, so it misses no message of a burst. A quiet
-publisher gets its turn meanwhile, and one large message holds nobody."""
+publisher gets its turn meanwhile, one large message holds nobody, and SPUBLISH does not
+depend on another shard."""
 import os
 import select
 import sys
@@ -67,6 +68,24 @@ def a_large_message_holds_nobody(one, two):
         assert [int(subscriber.read()[2]) for _ in range(20)] == list(range(20))
 
 
+def shard_messages_pass_another_shard(one, two):
+    """They are many times the queue's limit, and do not push out what the other node lacks."""
+    large = b"x" * 30000000
+    channel = next(c for c in range(100) if one.command("SPUBLISH", c, "") == 0)
+    with two.connect() as subscriber, harness.settings({"cluster-node-timeout": 600000}, one):
+        subscriber.command("SUBSCRIBE", "news")
+        SlowLink.is_open.clear()
+        one.command("PUBLISH", "news", large)
+        for i in range(20):
+            for _ in range(10):
+                assert one.command("SPUBLISH", channel, "x" * 100000) == 0
+            one.command("PUBLISH", "news", i)
+        SlowLink.is_open.set()
+        assert subscriber.read()[2] == large
+        assert [int(subscriber.read()[2]) for _ in range(20)] == list(range(20))
+        assert b"messages_dropped" not in one.command("CLUSTER", "INFO")
+
+
 def reject_a_message(one, two):
     """The link stays up."""
     assert two.command("ACL", "SETUSER", "default", "-kvstash|publish") == "OK"
@@ -86,6 +105,7 @@ def main():
         SlowLink.is_open.set()
         a_burst_loses_nothing(one, two)
         a_large_message_holds_nobody(one, two)
+        shard_messages_pass_another_shard(one, two)
         reject_a_message(one, two)
         a_burst_loses_nothing(one, two)
 

@@ -7,7 +7,6 @@
 
 #define LIMIT (32u << 20)
 #define FLOODERS_MAX 2000
-#define QUIET_BYTES 300u
 #define TURNS 400
 
 struct outcome {
@@ -18,7 +17,7 @@ struct outcome {
 static bool
 try_publish(struct publish_share *s, struct publish_queue *q, uint64_t bytes)
 {
-    if (publish_share_is_spent(s, *q, bytes))
+    if (publish_share_is_spent(s, *q))
         return false;
     publish_share_add(s, *q, bytes);
     q->posted += bytes;
@@ -26,13 +25,14 @@ try_publish(struct publish_share *s, struct publish_queue *q, uint64_t bytes)
 }
 
 /* In each turn the node reads a little, the flooders publish until they must wait, and then a quiet
- * client publishes once. The sums wrap around meanwhile. */
+ * client publishes: a small message in each turn, a large one seldom. The sums wrap around meanwhile. */
 static struct outcome
-flood(unsigned seed, unsigned flooders, unsigned bytes_max)
+flood(unsigned seed, unsigned flooders, unsigned bytes_max, unsigned quiet_bytes)
 {
     static struct publish_share shares[FLOODERS_MAX];
     struct publish_queue q = {LIMIT, -(uint64_t)LIMIT, -(uint64_t)LIMIT};
     struct publish_share quiet = {0};
+    const unsigned quiet_turns = quiet_bytes < LIMIT / 1000 ? 1 : TURNS / 4;
     struct outcome o = {0};
     for (unsigned i = 0; i < flooders; i++)
         shares[i] = (struct publish_share){0};
@@ -48,7 +48,7 @@ flood(unsigned seed, unsigned flooders, unsigned bytes_max)
                 progress |= passed;
             }
         }
-        o.quiet_waits += !try_publish(&quiet, &q, QUIET_BYTES);
+        o.quiet_waits += turn % quiet_turns == 0 && !try_publish(&quiet, &q, quiet_bytes);
         o.backlog_max = MAX(o.backlog_max, q.posted - q.settled);
     }
     return o;
@@ -58,8 +58,9 @@ Test(publish_share, a_flood_stays_within_the_queue_and_keeps_the_node_busy)
 {
     for (unsigned flooders = 1; flooders <= FLOODERS_MAX; flooders *= 12)
         for (unsigned bytes_max = 10000; bytes_max <= 10000000; bytes_max *= 10) {
-            const struct outcome o = flood(flooders + bytes_max, flooders, bytes_max);
-            cr_assert_leq(o.backlog_max, LIMIT / 8 * 7, "%u of %u", flooders, bytes_max);
+            const struct outcome o = flood(flooders + bytes_max, flooders, bytes_max, 300);
+            cr_assert_leq(
+                o.backlog_max, LIMIT / 8 * 7 + bytes_max, "%u of %u", flooders, bytes_max);
             cr_assert_gt(o.flood_bytes, TURNS * (LIMIT / 40), "%u of %u", flooders, bytes_max);
         }
 }
@@ -68,8 +69,9 @@ Test(publish_share, a_quiet_client_does_not_wait_for_a_flood)
 {
     for (unsigned flooders = 1; flooders <= 64; flooders *= 4)
         for (unsigned bytes_max = 1000; bytes_max <= 100000; bytes_max *= 10)
-            cr_assert_eq(flood(flooders + bytes_max, flooders, bytes_max).quiet_waits, 0,
-                "%u of %u", flooders, bytes_max);
+            for (unsigned quiet = 300; quiet <= 3000000; quiet *= 10000)
+                cr_assert_eq(flood(flooders + bytes_max, flooders, bytes_max, quiet).quiet_waits, 0,
+                    "%u beside %u of %u", quiet, flooders, bytes_max);
 }
 
 Test(publish_share, an_earlier_flood_does_not_count)
