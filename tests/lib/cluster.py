@@ -166,8 +166,8 @@ class Node(harness.Kvstash):
 
 
 def import_slots(target, first, last):
-    """By CLUSTER MIGRATION. A move fails if one of its masters leads anew meanwhile, as at the
-    cluster's beginning: then it is ordered again."""
+    """By CLUSTER MIGRATION. A move fails if a busy machine delays its handover for seconds: then
+    it is ordered again."""
     wanted = set(range(first, last + 1))
 
     def has_them():

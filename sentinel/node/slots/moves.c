@@ -145,6 +145,15 @@ revoke_writes(struct sentinel *s)
     peer_ask(own_server, writes_revoked, all, "KVSTASH", "FILL", "REVOKE", NULL);
 }
 
+/* A shard's epoch rises at a failover, and also when it gets a new replica. */
+static bool
+has_new_epoch(const struct slot_move *m)
+{
+    const struct sentinel *s = m->sentinel;
+    return node_epoch_of(s, m->from) != m->epoch ||
+        node_epoch_of(s, node_own_group(s)) != m->own_epoch;
+}
+
 static const char *
 assign_slots(struct sentinel *s, struct stored_map *r, void *arg)
 {
@@ -184,7 +193,12 @@ slots_assigned(struct sentinel *s, void *arg, const char *wrong)
     if (wrong) {
         moves_program_send_last(&m->program, m->proposed ? "" : "stop\n");
         moves_set_error(&m->status, "%s", wrong);
-        end_move(m, MOVES_FAILED);
+        if (m->proposed || !has_new_epoch(m))
+            end_move(m, MOVES_FAILED);
+        else if (m->program.pid)
+            moves_set_state(&m->status, MOVES_PAUSES); /* program_ended tries again */
+        else
+            try_again(m);
         return;
     }
     moves_set_state(&m->status, MOVES_SENDS_MAP);

@@ -6,7 +6,8 @@
  *     2. when all keys are here, the agent assigns the slots to this group in etcd
  *     3. this node's server gets the new map, and the source redirects the paused clients here
  *
- * One move runs at a time, and the others wait. A move whose copying fails is retried a few times.
+ * One move runs at a time, and the others wait. The agent retries a move a few times if its
+ * copying fails, or if the epoch of either shard rises during the handover.
  *
  * The source's agent gets progress reports, and may request or cancel a move (moves_export.h). Each
  * node deletes the keys that a move leaves on it (moves_cleanup.h).

@@ -33,6 +33,18 @@ echo "$answer" >"${0%/*}/heard"
 echo "kvstash-cli: something else" >&2
 exit 1
 """
+# Runs once: it holds the handover until the test removes its file, and puts the real program back.
+HELD = """#!/bin/sh
+echo copied 1
+echo near
+read answer
+mv "$0.real" "$0"
+touch "$0.held"
+while [ -e "$0.held" ]; do sleep 0.05; done
+echo ready
+read answer
+exit 1
+"""
 
 
 def told(node, *command):
@@ -246,14 +258,42 @@ def silent(one, two):
     two.expect_logged(MEMBER, since)
 
 
+def play_program(folder, text):
+    with open(folder + "/new", "w", encoding="ascii") as f:
+        f.write(text)
+    os.chmod(f.name, 0o755)
+    os.rename(f.name, folder + "/kvstash-cli")
+
+
+def a_replica_joins_in_the_handover(c, source, target, joined, folder):
+    """That raises the epoch of its shard, so the handover is void. The agent moves the slot again."""
+    program = folder + "/kvstash-cli"
+    replica = c.enter_context(cluster.Node())
+    c.nodes.append(replica)
+    c.cli("add-node", replica.at, source.at)
+    harness.wait_for("it knows the shard", lambda: joined.id() in replica.nodes())
+    os.link(program, program + ".real")
+    play_program(folder, HELD)
+    slot = min(source.slots())
+    move = target.command("CLUSTER", "MIGRATION", "IMPORT", slot, slot).decode()
+    harness.wait_for("the handover", lambda: os.path.exists(program + ".held"))
+    epoch = target.nodes()[joined.id()][5]
+    assert replica.command("CLUSTER", "REPLICATE", joined.id()) == "OK"
+    harness.wait_for("a new epoch", lambda: target.nodes()[joined.id()][5] != epoch)
+    os.unlink(program + ".held")
+
+    def facts():
+        return told(target, "MIGRATION", "STATUS", "ID", move)[0]
+
+    harness.wait_for("the end", lambda: facts()["state"] in ("completed", "failed"))
+    assert facts()["state"] == "completed" and slot in target.slots(), facts()
+
+
 def late(one, two, folder):
     """Slots have all their keys at the new node, but too late to change hands: the program that
     brought them, which the test plays, hears that they stay. So the old node serves them again at
     once, and the copy goes."""
-    with open(folder + "/new", "w", encoding="ascii") as f:
-        f.write(LATE)
-    os.chmod(f.name, 0o755)
-    os.rename(f.name, folder + "/kvstash-cli")
+    play_program(folder, LATE)
     slot = min(one.slots())
     move = two.command("CLUSTER", "MIGRATION", "IMPORT", slot, slot).decode()
 
@@ -286,6 +326,8 @@ def main():
             imported(one, two)
             silent(one, two)
             broken_off(one, two)
+            for joined in one, two:
+                a_replica_joins_in_the_handover(c, one, two, joined, folder)
             late(one, two, folder)
 
 
