@@ -48,6 +48,15 @@ publish_counts(struct engine *e)
 /* ---- invalidating ---- */
 
 void
+tracking_push_frame(struct engine *e, struct session *s, struct buf *frame)
+{
+    if (buf_failed(frame))
+        s->flags |= SESSION_CLOSE_NOW;
+    e->hooks.push(e->hooks.arg, s, buf_pending(frame) ? buf_head(frame) : "", buf_pending(frame));
+    buf_destroy(frame);
+}
+
+void
 tracking_push(struct engine *e, struct session *s, const char *keys, size_t len)
 {
     struct buf b;
@@ -65,10 +74,7 @@ tracking_push(struct engine *e, struct session *s, const char *keys, size_t len)
         resp_out_raw(&out, keys, len);
     else
         resp_out_null(&out);
-    if (buf_failed(&b))
-        s->flags |= SESSION_CLOSE_NOW;
-    e->hooks.push(e->hooks.arg, s, buf_pending(&b) ? buf_head(&b) : "", buf_pending(&b));
-    buf_destroy(&b);
+    tracking_push_frame(e, s, &b);
 }
 
 /* If the sender has named no database, this returns one that no ACL rule names. */

@@ -55,6 +55,9 @@ void tracking_mail_is_done(struct engine *e);
 void tracking_forget_all(struct engine *e);
 /* Sends an invalidation to a session. `keys` is a RESP array; len 0: all keys. */
 void tracking_push(struct engine *e, struct session *s, const char *keys, size_t len);
+/* Sends a frame about tracking to the session itself, and destroys it. If the frame has lacked
+ * memory, the session is closed, because its cache would go stale. */
+void tracking_push_frame(struct engine *e, struct session *s, struct buf *frame);
 
 /* ---- saving and restoring (saved_session.h) ---- */
 

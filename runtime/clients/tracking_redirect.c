@@ -62,8 +62,7 @@ push_invalidation(struct engine *e, struct session *s, const char *keys, size_t 
         resp_out_raw(&out, keys, len);
     else
         resp_out_null(&out);
-    e->hooks.push(e->hooks.arg, s, buf_head(&b), buf_pending(&b));
-    buf_destroy(&b);
+    tracking_push_frame(e, s, &b);
 }
 
 void
@@ -137,8 +136,7 @@ handle_missing_target(struct engine *e, uint64_t origin, uint64_t target)
     resp_out_push(&out, 2);
     resp_out_bulk_str(&out, "tracking-redir-broken");
     resp_out_int(&out, (int64_t)target);
-    e->hooks.push(e->hooks.arg, s, buf_head(&b), buf_pending(&b));
-    buf_destroy(&b);
+    tracking_push_frame(e, s, &b);
 }
 
 /* ---- both ------------------------------------------------------------------------------------ */
