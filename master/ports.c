@@ -276,7 +276,7 @@ unsigned
 ports_poll(struct pollfd *to)
 {
     unsigned n = 0;
-    for (enum kind kind = CLEAR; kind < KINDS && !ports.full; kind++)
+    for (enum kind kind = CLEAR; kind < KINDS; kind++)
         for (unsigned i = 0; i < ports.live[kind].fds; i++)
             to[n++] = (struct pollfd){.fd = ports.live[kind].fd[i], .events = POLLIN};
     return n;

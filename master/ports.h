@@ -33,7 +33,7 @@ const char *ports_prepare(const struct heritage *h, const struct config_sh *wish
 void ports_apply(
     const struct heritage *h, struct control_sh *control, const struct config_sh *live);
 
-/* Fills in the listeners to poll, at most HERITAGE_LISTENERS_MAX. Returns how many. */
+/* Fills in the master's own listeners, at most HERITAGE_LISTENERS_MAX. Returns how many. */
 unsigned ports_poll(struct pollfd *to);
 /* Did no worker have room for a client just now, or this process no descriptor? Then the master
  * does not poll the listeners, and tries to accept again in its next round. */

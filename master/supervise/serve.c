@@ -243,7 +243,7 @@ serve_run(struct serve *s)
         s->children->vacant += vacant_indexers(s->heritage) + vacant_loaders(s->heritage, control_of(s), s->load.runs);
         children_keep(s->children);
         wait_for[OWN_FDS - 1].fd = ports_are_full() ? -1 : vacant_poll();
-        events = poll(wait_for, OWN_FDS + ports_poll(wait_for + OWN_FDS), longest_wait(s, events != 0));
+        events = poll(wait_for, OWN_FDS + (ports_are_full() ? 0 : ports_poll(wait_for + OWN_FDS)), longest_wait(s, events != 0));
         if (events != 0 || ports_are_full())
             read_descriptors(s);
         children_reap(s->children);
