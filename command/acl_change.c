@@ -291,7 +291,7 @@ acl_change_append_required(struct engine *e, struct buf *to)
     config_read_text(e, PARAM_REQUIREPASS, password);
     const struct resp_arg required = {.data = password, .len = strlen(password)};
     acl_hash(password, required.len, hash);
-    if (!acl_list_is_on(e) && default_has_only(e, &required))
+    if (required.len > 0 && !acl_list_is_on(e) && default_has_only(e, &required))
         buf_append(to, hash, sizeof hash);
     explicit_bzero(password, sizeof password);
     return !buf_failed(to);

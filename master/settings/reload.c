@@ -9,6 +9,7 @@
 
 #include "lib/base/log/log.h"
 #include "master/settings/carried.h"
+#include "master/settings/carried_users.h"
 #include "master/start/limits.h"
 #include "master/tls_keeper.h"
 
@@ -24,6 +25,16 @@ is_equal(const struct config_sh *a, const struct config_sh *b, int id)
     return strcmp(ta, tb) == 0;
 }
 
+/* Does the default user have a password that does not come from requirepass? */
+static bool
+users_have_password(void)
+{
+    struct buf hashes = {0};
+    const bool has = carried_users_append_hashes(&hashes, carried_users_said());
+    buf_destroy(&hashes);
+    return has;
+}
+
 static void
 hand_over(const struct settings *last, const struct settings *now, struct control_sh *control)
 {
@@ -32,7 +43,7 @@ hand_over(const struct settings *last, const struct settings *now, struct contro
     config_copy(&page->reload, &now->values);
     for (int id = 0; id < PARAM_COUNT; id++) {
         bool named = now->source[id] != SETTINGS_DEFAULT || last->source[id] != SETTINGS_DEFAULT;
-        if (!named)
+        if (!named || (id == PARAM_REQUIREPASS && !settings_text(now, id)[0] && users_have_password()))
             continue;
         page->reload_marked[id] = !(params[id].flags & (PARAM_IMMUTABLE | PARAM_LISTENS));
         /* what is in force may be told in other words: CONFIG REWRITE writes the directory's whole path */
@@ -68,7 +79,7 @@ renames_equal(const struct settings *a, const struct settings *b)
 static void
 tell_changes(const struct settings *last, const struct settings *now)
 {
-    if (settings_text(last, PARAM_REQUIREPASS)[0] && !settings_text(now, PARAM_REQUIREPASS)[0] &&
+    if (settings_text(last, PARAM_REQUIREPASS)[0] && !settings_text(now, PARAM_REQUIREPASS)[0] && !users_have_password() &&
         !(settings_number(last, PARAM_ACL_REPLICATE) && settings_number(now, PARAM_ACL_REPLICATE)))
         log_warning("requirepass was removed from the configuration: anyone can connect without a password");
     for (unsigned i = 0; i < now->warnings; i++)

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/acl/acl_file.h"
 #include "lib/acl/acl_rules.h"
 #include "lib/base/log/log.h"
 #include "master/settings/carried_users.h"
@@ -42,7 +41,6 @@ is_word(struct acl_rule word, const char *text)
 static void
 append_edited_line(struct buf *to, const char *line, const char *end, const char *hash)
 {
-    char of_none[ACL_HASH_DIGITS];
     const char *at = line;
     if (!is_word(next_word(&at, end), "user") || !is_word(next_word(&at, end), ACL_DEFAULT)) {
         buf_append(to, line, (size_t)(end - line));
@@ -52,12 +50,7 @@ append_edited_line(struct buf *to, const char *line, const char *end, const char
     for (struct acl_rule word; (word = next_word(&at, end)).len > 0;)
         if (!is_one_of(word.text[0], "><#!"))
             buf_printf(to, " %.*s", (int)word.len, word.text);
-    acl_hash("", 0, of_none);
-    if (memcmp(hash, of_none, sizeof of_none) == 0)
-        buf_append_str(to, " nopass");
-    else
-        buf_printf(to, " #%.*s", ACL_HASH_DIGITS, hash);
-    buf_append_str(to, end[-1] == '\r' ? "\r" : "");
+    buf_printf(to, " #%.*s%s", ACL_HASH_DIGITS, hash, end[-1] == '\r' ? "\r" : "");
 }
 
 static void
@@ -70,21 +63,6 @@ append_edited(struct buf *to, const struct buf *text, const char *hash)
         buf_append_str(to, newline ? "\n" : "");
         line = newline ? newline + 1 : end;
     }
-}
-
-/* Appends the hashes of the default user's passwords. False: the text gives that user none, and
- * lets requirepass count. */
-static bool
-append_hashes(struct buf *to, const struct buf *text)
-{
-    struct acl_file f;
-    acl_file_read_known(&f, buf_head(text), buf_pending(text), "", false);
-    const struct acl_user *u = acl_file_find(&f, ACL_DEFAULT, strlen(ACL_DEFAULT));
-    const bool has_own = u && !(u->flags & ACL_USER_NOPASS);
-    for (unsigned i = 0; has_own && i < u->passwords.n; i++)
-        buf_append(to, u->passwords.at[i]->text, ACL_HASH_DIGITS);
-    acl_file_close(&f);
-    return has_own;
 }
 
 static bool
@@ -105,7 +83,7 @@ edit_file(const struct settings *asked, const struct buf *known, const char *has
     int error = worker_requests_read_file(path, &text);
     if (!error)
         users_decode_file(path, &text);
-    if (!error && append_hashes(&stored, &text) && is_same_hashes(&stored, known)) {
+    if (!error && carried_users_append_hashes(&stored, &text) && is_same_hashes(&stored, known)) {
         append_edited(&edited, &text, hash);
         append_edited(&said, carried_users_said(), hash);
         error = buf_failed(&edited) || buf_failed(&said) ? ENOMEM : rewrite_replace(path, &edited);
@@ -130,7 +108,7 @@ rewrite_password(const struct settings *asked, const struct buf *hash)
     int error = 0;
     /* A requirepass from the command line or the environment overrides the file. */
     if (buf_pending(hash) == ACL_HASH_DIGITS && asked->source[PARAM_REQUIREPASS] <= SETTINGS_FILE &&
-        append_hashes(&known, carried_users_said()) && !is_same_hashes(&known, hash))
+        carried_users_append_hashes(&known, carried_users_said()) && !is_same_hashes(&known, hash))
         error = edit_file(asked, &known, buf_head(hash));
     buf_destroy(&known);
     return error;

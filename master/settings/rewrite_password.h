@@ -13,7 +13,8 @@
 #include "master/settings/settings.h"
 
 /* hash: of requirepass, if that is the default user's only password; else it is empty, and nothing
- * happens. The hash of "" stands for `nopass`. Returns 0, or an errno, which it has logged. */
+ * happens. So the file never loses its password, and a restart never opens the server. Returns 0, or
+ * an errno, which it has logged. */
 int rewrite_password(const struct settings *asked, const struct buf *hash);
 
 #endif

@@ -67,22 +67,17 @@ def it_stays_wherever_the_old_one_was():
             assert valid_after_restart(server, "OLD", "MID", "NEW") == ["NEW"], users
 
 
-def a_removed_one_stays_removed():
-    for users, *lines in (
-        (None, "requirepass OLD"),
-        (f"user default on >OLD {ALL}\r\n",),
-        (f"user default on {hash_of('OLD')} {ALL}\n", "requirepass OLD"),
-    ):
-        with started(users, *lines) as (server, file):
-            assert server.command("CONFIG", "SET", "requirepass", "") == "OK"
-            server.password = ""
-            assert server.command("CONFIG", "REWRITE") == "OK"
-            assert "OLD" not in file.read_text() and hash_of("OLD") not in file.read_text()
-            assert valid_after_restart(server, "OLD") == [] and server.command("PING") == "PONG"
-            assert server.command("CONFIG", "SET", "requirepass", "NEW") == "OK"
-            server.password = "NEW"
-            assert server.command("CONFIG", "REWRITE") == "OK"
-            assert valid_after_restart(server, "OLD", "NEW") == ["NEW"], users
+def a_rewrite_never_removes_it():
+    """Only ACL SAVE or an editor does that."""
+    for words in (("CONFIG", "SET", "requirepass", ""), ("ACL", "SETUSER", "default", "nopass"),
+                  ("ACL", "SETUSER", "default", "nopass", "-@all", "+config", "+acl")):
+        for lines in (), ("requirepass OLD",):
+            users = f"user default on >OLD {ALL}\n"
+            with started(users, *lines) as (server, file):
+                assert server.command(*words) == "OK"
+                server.password = ""
+                assert server.command("CONFIG", "REWRITE") == "OK" and file.read_text() == users
+                assert valid_after_restart(server, "OLD") == ["OLD"]
 
 
 def it_stays_after_an_acl_save_with_both():
@@ -152,14 +147,27 @@ def a_reload_does_not_change_where_users_go():
         assert valid_after_restart(server, "OLD", "NEW") == ["NEW"]
 
 
+def a_reload_without_requirepass_keeps_the_users_password():
+    line = f"user default on >OLD {ALL}"
+    for users, *lines in (line,), (None, line):
+        with started(users, "requirepass OLD", "hz 11", *lines) as (server, _):
+            reload_with(server, "requirepass OLD\nhz 11", "hz 12")
+            with server.connect() as c:
+                assert c.command("AUTH", "OLD") == "OK"
+                harness.wait_for("the reload", lambda c=c: b"12" in c.command("CONFIG", "GET", "hz"))
+            with server.connect() as c:
+                assert c.command("PING").text.startswith("NOAUTH")
+
+
 def main():
     harness.case(it_stays_wherever_the_old_one_was)
-    harness.case(a_removed_one_stays_removed)
+    harness.case(a_rewrite_never_removes_it)
     harness.case(it_stays_after_an_acl_save_with_both)
     harness.case(the_rest_of_the_file_stays)
     harness.case(other_passwords_in_the_file_stay)
     harness.case(a_file_that_cannot_be_written_is_an_error)
     harness.case(a_link_stays_one)
+    harness.case(a_reload_without_requirepass_keeps_the_users_password)
     harness.case(a_reload_does_not_change_where_users_go)
 
 
