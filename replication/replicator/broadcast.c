@@ -17,6 +17,7 @@
 #include "shm/shm_mail.h"
 
 #define LETTER_KEPT 65536u
+#define OVERSHOOT_FACTOR 8u
 #define HEAD_MAX 96u /* bytes of a request around the channel and the text */
 
 /* Another node. */
@@ -260,6 +261,25 @@ miss(struct broadcast *b, struct node *n)
     pubsub_link_skip(n->link);
 }
 
+/* Publishers do not wait for a node that has stopped reading, or misses messages anyway. */
+static bool
+is_awaited(const struct node *n)
+{
+    return n->missed == 0 && pubsub_link_is_reading(n->link);
+}
+
+/* Publishers keep to the limit only between their requests, and one request may be a transaction
+ * or a script with many messages. So the queue may grow further for a node that they wait for. */
+static uint64_t
+bytes_allowed(const struct broadcast *b)
+{
+    const uint64_t limit = publish_queue_limit(&b->r->engine);
+    for (const struct node *n = b->nodes; n; n = n->next)
+        if (is_lacking(n, b->first) && is_awaited(n))
+            return MIN(limit, UINT64_MAX / OVERSHOOT_FACTOR) * OVERSHOOT_FACTOR;
+    return limit;
+}
+
 /* The first and the last message do not count, so a message of any size can pass. */
 static bool
 is_too_much(const struct broadcast *b)
@@ -267,7 +287,7 @@ is_too_much(const struct broadcast *b)
     if (!b->first)
         return false;
     const uint64_t ends = memory_of(b->first) + memory_of(b->last);
-    return b->bytes > publish_queue_limit(&b->r->engine) + ends ||
+    return (b->bytes > ends && b->bytes - ends > bytes_allowed(b)) ||
         clock_ns() - b->first->came_ns > pubsub_link_limit_ns(b->r);
 }
 
@@ -296,13 +316,12 @@ serve_all(struct broadcast *b)
     }
 }
 
-/* Publishers do not wait for a node that misses messages anyway, nor for the message that a node is
- * reading now. */
+/* Publishers do not wait for the message that a node is reading now. */
 static uint64_t
 backlog_of(const struct broadcast *b, const struct node *n)
 {
     const struct message *m = pubsub_link_first(n->link);
-    if (!m || n->missed > 0 || !pubsub_link_is_reading(n->link))
+    if (!m || !is_awaited(n))
         return 0;
     if (pubsub_link_node(n->link)->same_group || m->kind == CHANNELS_SHARD)
         return b->added_bytes - m->offset - memory_of(m);

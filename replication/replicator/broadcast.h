@@ -7,8 +7,8 @@
  *
  * So a slow node needs no buffer of its own. While a node that still reads is far behind, the
  * clients that publish much wait (publish_must_wait). The replicator drops messages that are older than
- * cluster-node-timeout, and the oldest ones when the queue exceeds publish_queue_limit. CLUSTER INFO
- * counts the messages that nodes miss in this way, and the log names the nodes.
+ * cluster-node-timeout, and the oldest ones when the queue exceeds publish_queue_limit, or eight
+ * times that while their node still reads. CLUSTER INFO counts the messages that nodes miss in this way, and the log names the nodes.
  *
  * Process: replicator. Locks: none held between calls. Crash: unsent messages in the queue are
  * lost; the next replicator continues with the mailbox. Fails: without private memory a message is

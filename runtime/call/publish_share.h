@@ -3,8 +3,8 @@
  * Nobody waits until the backlog fills half of the queue. From then on a client may have a quarter
  * as many bytes in the queue as are still free; network switches call that a dynamic threshold. So
  * the clients that fill the queue wait, however many they are, and a client that publishes little
- * does not. The last eighth of the queue stays free for scripts, which do not wait, and for messages
- * that other workers post at the same moment.
+ * does not. The last eighth of the queue stays free, so that a node misses nothing at once if it
+ * stops reading for a moment.
  *
  * Pure code; pubsub/publish.h supplies the numbers. All amounts are bytes.
  */

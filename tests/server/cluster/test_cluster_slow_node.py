@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Publishers wait for a node behind a slow link, so it misses no message of a burst. A quiet
-publisher gets its turn meanwhile, one large message holds nobody, and SPUBLISH does not
-depend on another shard."""
+publisher gets its turn meanwhile, and neither a large message, a transaction nor SPUBLISH
+pushes out what the node lacks."""
 import os
 import select
 import sys
@@ -52,7 +52,7 @@ def a_burst_loses_nothing(one, two):
         assert [int(subscriber.read()[2]) for _ in range(sent)] == list(range(sent))
 
 
-def a_large_message_holds_nobody(one, two):
+def a_large_message_outlasts_a_stall(one, two):
     """The message is many times the queue's limit, and the node has not got it yet."""
     large = b"x" * 30000000
     with two.connect() as subscriber, harness.settings({"cluster-node-timeout": 600000}, one):
@@ -86,6 +86,20 @@ def shard_messages_pass_another_shard(one, two):
         assert b"messages_dropped" not in one.command("CLUSTER", "INFO")
 
 
+def large_requests_lose_nothing(one, two):
+    """Each is several times the queue's limit, and a quiet publisher goes on beside them."""
+    script = "for i = 1, 80 do redis.call('PUBLISH', 'noise', ARGV[1]) end"
+    requests = ([("MULTI",), *[("PUBLISH", "noise", "x" * 100000)] * 80, ("EXEC",)],
+                [("EVAL", script, 0, "x" * 100000)], [("PUBLISH", "noise", "x" * 6000000)] * 3)
+    with two.connect() as subscriber, one.connect() as c:
+        subscriber.command("SUBSCRIBE", "news")
+        with harness.Beside(one, lambda quiet, _: quiet.command("PUBLISH", "noise", "x")):
+            for request in requests:
+                c.pipeline(request + [("PUBLISH", "news", "end")])
+                assert subscriber.read()[2] == b"end"
+    assert b"messages_dropped" not in one.command("CLUSTER", "INFO")
+
+
 def reject_a_message(one, two):
     """The link stays up."""
     assert two.command("ACL", "SETUSER", "default", "-kvstash|publish") == "OK"
@@ -104,8 +118,9 @@ def main():
         cluster.tell(cluster.nodes[0])
         SlowLink.is_open.set()
         a_burst_loses_nothing(one, two)
-        a_large_message_holds_nobody(one, two)
+        a_large_message_outlasts_a_stall(one, two)
         shard_messages_pass_another_shard(one, two)
+        large_requests_lose_nothing(one, two)
         reject_a_message(one, two)
         a_burst_loses_nothing(one, two)
 
