@@ -144,6 +144,8 @@ struct member {
     /* ---- from INFO ---- */
     char *info;                /* the last one; NULL: none */
     int64_t info_ms, asked_ms; /* when it came; when it was last asked for */
+    /* Why it has refused a client's write between its last two INFOs; NULL: it has not. */
+    const char *refused_writes;
     int64_t published_ms;
     char run_id[SENTINEL_ID + 1]; /* "": not known */
     enum role reported;

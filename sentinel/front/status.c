@@ -109,7 +109,7 @@ outage_of(const struct group *g)
         return "no client is served: the primary has no lease";
     if (info_says(m, "write_quorum_state", "waiting"))
         return "writes wait: a replica that write-quorum needs does not answer";
-    return "";
+    return m->refused_writes ?: "";
 }
 
 static json_t *

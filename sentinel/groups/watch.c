@@ -478,6 +478,28 @@ verify_group(struct member *m, const char *info)
     return false;
 }
 
+static uint64_t
+errors_in(const char *info, const char *field)
+{
+    char value[32];
+    lines_copy(info, field, value, sizeof value);
+    const char *number = strchr(value, '=');
+    return number ? strtoull(number + 1, NULL, 10) : 0;
+}
+
+/* PING succeeds in these cases, and INFO has no field for them, but it counts the errors. */
+static const char *
+refused_writes(const char *before, const char *now)
+{
+    static const char *const errors[][2] = {
+        {"errorstat_OOM", "writes are refused: the primary is out of memory"},
+        {"errorstat_NOREPLICAS", "writes are refused: the primary has too few replicas"}};
+    for (size_t i = 0; before && i < sizeof errors / sizeof errors[0]; i++)
+        if (errors_in(now, errors[i][0]) > errors_in(before, errors[i][0]))
+            return errors[i][1];
+    return NULL;
+}
+
 static void
 take_info(void *arg, const struct resp_value *v)
 {
@@ -487,6 +509,7 @@ take_info(void *arg, const struct resp_value *v)
     snprintf(m->denial, sizeof m->denial, "%s", begins(v, "NOPERM") ? v->text : "");
     if ((v->type != RESP_BULK && v->type != RESP_VERBATIM) || !verify_group(m, v->text))
         return;
+    m->refused_writes = refused_writes(m->info, v->text);
     need_replace(&m->info, v->text);
     check_version(m);
     bool changed = take_lines(m, v->text, &role);

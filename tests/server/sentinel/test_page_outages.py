@@ -6,6 +6,7 @@ import os
 import shutil
 import signal
 import sys
+import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import browser  # noqa: E402
@@ -40,6 +41,15 @@ def frozen(*members):
     finally:
         for m in members:
             m.freeze(signal.SIGCONT)
+
+
+def a_primary_that_refuses_writes(tab, primary):
+    with harness.Beside(primary, lambda c, _: (c.command("SET", "k", 1), time.sleep(0.05))):
+        for name, value, cause in (("maxmemory", 1, "is out of memory"),
+                                   ("min-replicas-to-write", 9, "has too few replicas")):
+            with harness.settings({name: value}, primary):
+                tab.expect_headline("writes are refused: the primary " + cause)
+            tab.expect_headline("the group has a primary", True)
 
 
 def a_primary_without_a_majority(tab, members, page):
@@ -109,6 +119,7 @@ def a_group(tab):
         harness.wait_for("etcd", lambda: all(s.knows_all() and s.votes() for s in watching), 180)
         tab.open(page)
         tab.expect_headline("the group has a primary", True)
+        a_primary_that_refuses_writes(tab, primary)
         a_primary_without_a_majority(tab, members, page)
         a_failover_without_etcd(tab, members, watching[1:])
 
