@@ -4,7 +4,7 @@
  *   CLIENT TRACE CONNECTION traceparent   all from now on
  *   CLIENT TRACE OFF                      none
  *
- * Redis has no such subcommand, so COMMAND and CLIENT HELP do not list it; docs/monitoring.md tells
+ * Redis has no such subcommand, so COMMAND and CLIENT HELP do not list it; docs/traces.md tells
  * about it. Who may name his connection (CLIENT SETNAME) may use it.
  */
 #ifndef KVSTASH_COMMAND_CMD_TRACE_H

@@ -442,7 +442,7 @@ make_agents(void)
 
 /* Acts as the emptied server's own agent, which knows no cluster yet. If another node's agent
  * manages the server, it promotes the server under a token of its own, and then makes it unmanaged
- * (home.c). */
+ * (own_server.c). */
 static void
 promote_alone(struct server *x)
 {
