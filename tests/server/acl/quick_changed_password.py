@@ -154,7 +154,7 @@ def a_reload_without_requirepass_keeps_the_users_password():
             reload_with(server, "requirepass OLD\nhz 11", "hz 12")
             with server.connect() as c:
                 assert c.command("AUTH", "OLD") == "OK"
-                harness.wait_for("the reload", lambda c=c: b"12" in c.command("CONFIG", "GET", "hz"))
+                harness.wait_for("reload", lambda c=c: b"12" in c.command("CONFIG", "GET", "hz"))
             with server.connect() as c:
                 assert c.command("PING").text.startswith("NOAUTH")
 

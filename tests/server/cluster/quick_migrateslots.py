@@ -266,7 +266,7 @@ def play_program(folder, text):
 
 
 def a_replica_joins_in_the_handover(c, source, target, joined, folder):
-    """That raises the epoch of its shard, so the handover is void. The agent moves the slot again."""
+    """That raises the epoch of its shard, so the handover is void. The agent tries again."""
     program = folder + "/kvstash-cli"
     replica = c.enter_context(cluster.Node())
     c.nodes.append(replica)
