@@ -131,19 +131,22 @@ tests:
       - expr: count(ALERTS{alertname="KvstashSecondSiteBehind", alertstate="firing"})
         eval_time: 21m
         exp_samples: [{labels: '{}', value: 1}]
-  - name: backups of a script and of the chart that have stopped
+  - name: backups of a script and of the chart that have stopped, or never worked
     interval: 4m
     input_series:
       - {series: 'kvstash_backup_timestamp_seconds{instance="a"}', values: 0x420}
       - {series: 'kube_cronjob_status_last_successful_time{cronjob="shop-kvstash-backup"}', values: 0x420}
       - {series: 'kube_cronjob_status_last_successful_time{cronjob="other-backup"}', values: 0x420}
+      - {series: 'kube_cronjob_created{cronjob="never-kvstash-backup"}', values: 0x420}
+      - {series: 'kube_cronjob_created{cronjob="sound-kvstash-backup"}', values: 0x420}
+      - {series: 'kube_cronjob_status_last_successful_time{cronjob="sound-kvstash-backup"}', values: 0+240x420}
     promql_expr_test:
       - expr: count(ALERTS{alertstate="firing"})
         eval_time: 25h
         exp_samples: []
       - expr: count(ALERTS{alertname="KvstashBackupOld", alertstate="firing"})
         eval_time: 27h
-        exp_samples: [{labels: '{}', value: 2}]
+        exp_samples: [{labels: '{}', value: 3}]
   - name: a replica that has diverged, and a log that was not loaded whole
     interval: 1m
     input_series:

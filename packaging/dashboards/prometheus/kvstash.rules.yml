@@ -81,7 +81,8 @@ groups:
       - alert: KvstashBackupOld
         expr: >-
           time() - (kvstash_backup_timestamp_seconds
-          or kube_cronjob_status_last_successful_time{cronjob=~".*kvstash.*-backup"}) > 26 * 3600
+          or kube_cronjob_status_last_successful_time{cronjob=~".*kvstash.*-backup"}
+          or kube_cronjob_created{cronjob=~".*kvstash.*-backup"}) > 26 * 3600
         labels: {severity: ticket}
         annotations:
           summary: "The last whole backup of {{ or $labels.cronjob $labels.instance }} is {{ $value | humanizeDuration }} old"
