@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/nameless.h"
 #include "lib/base/fd.h"
 #include "lib/base/file_mode.h"
 #include "lib/base/mapped_file.h"
@@ -150,41 +151,28 @@ file_map_close(struct file_map *m)
 /* ---- standard input --------------------------------------------------------------------------------------------------- */
 
 static bool
-copy_input(FILE *to)
+copy_input(int to)
 {
     char part[1 << 16];
     ssize_t n;
     while ((n = read(STDIN_FILENO, part, sizeof part)) > 0)
-        if (fwrite(part, 1, (size_t)n, to) != (size_t)n)
+        if (!fd_write_all(to, part, (size_t)n))
             return false;
-    return n == 0 && fflush(to) == 0;
+    return n == 0;
 }
 
 /* A container's /tmp may be read-only. An import writes its state into the current directory. */
-static FILE *
-open_nameless(void)
-{
-    FILE *file = tmpfile();
-    int fd = file == NULL ? open(".", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600) : -1;
-    return fd >= 0 ? fdopen(fd, "w") : file;
-}
-
 const char *
 file_of_input(char *error)
 {
-    static char path[32];
+    static struct nameless copy; /* for the program's life */
     struct stat st;
-    int fd = STDIN_FILENO;
-    if (fstat(fd, &st) != 0 || !S_ISREG(st.st_mode)) {
-        FILE *kept = open_nameless(); /* for the program's life */
-        if (kept == NULL || !copy_input(kept)) {
-            fail(error, "cannot be copied to a temporary file", "standard input");
-            return NULL;
-        }
-        fd = fileno(kept);
-    }
-    snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
-    return path;
+    if (fstat(STDIN_FILENO, &st) == 0 && S_ISREG(st.st_mode))
+        return "/proc/self/fd/0";
+    if ((nameless_create_in(&copy, P_tmpdir) || nameless_create(&copy)) && copy_input(copy.fd))
+        return copy.path;
+    fail(error, "cannot be copied to a temporary file", "standard input");
+    return NULL;
 }
 
 /* ---- writing ---------------------------------------------------------------------------------------------------------- */

@@ -21,16 +21,22 @@ nameless_set_directory(const char *path)
 }
 
 bool
-nameless_create(struct nameless *f)
+nameless_create_in(struct nameless *f, const char *path)
 {
     char name[PATH_MAX];
-    snprintf(name, sizeof name, "%s/kvstash-take-XXXXXX", directory);
+    snprintf(name, sizeof name, "%s/kvstash-take-XXXXXX", path);
     f->fd = mkostemp(name, O_CLOEXEC);
     if (f->fd < 0)
         return false;
     unlink(name);
     snprintf(f->path, sizeof f->path, "/proc/self/fd/%d", f->fd);
     return true;
+}
+
+bool
+nameless_create(struct nameless *f)
+{
+    return nameless_create_in(f, directory);
 }
 
 void

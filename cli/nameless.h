@@ -18,6 +18,8 @@ struct nameless {
 bool nameless_set_directory(const char *path);
 /* False with errno. */
 bool nameless_create(struct nameless *f);
+/* The same in this directory. */
+bool nameless_create_in(struct nameless *f, const char *path);
 /* Frees its space, if there is a file. */
 void nameless_drop(struct nameless *f);
 

@@ -2,7 +2,6 @@
 #include "command/cmd_move.h"
 
 #include "lib/format/move_record.h"
-#include "replication/replica/replica.h"
 #include "runtime/clients/clients.h"
 #include "runtime/clients/waiting_copy.h"
 #include "runtime/exec/cmd_enter.h"
@@ -45,22 +44,6 @@ move_begin(struct cmd *c, bool is_from_redis)
     move_wait(c);
 }
 
-/* The session waits with the first ticket that nobody had drawn when it asked. */
-static void
-move_offset(struct cmd *c)
-{
-    const struct replica_sh *r = replica_shared(c->engine->control);
-    if (!c->session->awaits)
-        c->session->awaits = atomic_load(&c->engine->region->header->ticket);
-    const bool has_stream = replica_has_backlog(r) && !c->engine->exec.follows;
-    c->again = has_stream && c->session->awaits > 1 &&
-        tickets_offset(&r->tickets, c->session->awaits - 1) == UINT64_MAX;
-    if (c->again)
-        return;
-    c->session->awaits = 0;
-    resp_out_int(c->out, (int64_t)replica_offset(r));
-}
-
 void
 cmd_kvstash_move(struct cmd *c)
 {
@@ -74,8 +57,6 @@ cmd_kvstash_move(struct cmd *c)
         move_begin(c, false);
     else if (cmd_arg_is(c, 2, "wait"))
         move_wait(c);
-    else if (cmd_arg_is(c, 2, "offset"))
-        move_offset(c);
     else
         cmd_error_syntax(c);
 }

@@ -7,8 +7,6 @@
  *     ... BEGIN REDIS        the same, and the commands mean what they mean in Redis
  *     KVSTASH MOVE WAIT      waits for the writes that are running. If there is a record, it ends the
  *                            waits of blocked clients
- *     KVSTASH MOVE OFFSET    returns a replication offset that covers all writes so far. INFO's
- *                            may lack the newest ones
  *     KVSTASH MOVE-RECORD code
  *                            replaces the record, or deletes it if the code is empty. It may stand
  *                            in MULTI, and is logged as FUNCTION LOAD or FUNCTION DELETE

@@ -186,7 +186,7 @@ const struct command_row command_rows_kvstash[] = {
             ARGS(TOKEN("get", "GET"),
                 ARG("begin", BLOCK,
                     ARGS(TOKEN("begin", "BEGIN"), TOKEN("redis", "REDIS", .flags = ARG_OPTIONAL))),
-                TOKEN("wait", "WAIT"), TOKEN("offset", "OFFSET"))))},
+                TOKEN("wait", "WAIT"))))},
     {.name = "kvstash|move-record",
         .run = cmd_kvstash_move_record,
         .arity = 3,

@@ -23,10 +23,14 @@
 
 #define FIRST_WAIT_MS 100 /* before another attempt; it doubles */
 #define LAST_WAIT_MS 2000
-#define NOTE_SERVERS_MS 5000
+#define REVIEW_MS 5000
 #define SHOW_MS 60000 /* from one line of progress to the next */
 #define SHOW_BEHIND_MS 5000
 #define SHOW_TERMINAL_MS 1000
+#define DECIDED_NOTE                                                                               \
+    "kvstash-cli: the source refuses writes, and the target may too, until this command "          \
+    "completes "                                                                                   \
+    "the switch. If the target is lost, stop the command, and use --to SOURCE --switch --force\n"
 
 enum { EXIT_USAGE = 2, EXIT_NOT_REACHED = 3 };
 
@@ -64,24 +68,37 @@ show_progress(struct move *m, bool is_first)
         is_terminal && !is_first ? "\033[K\r" : "\n");
 }
 
+/* After another move has switched the source, its stream stays quiet, and the copy would seem
+ * current for ever. */
+static bool
+review_sides(struct move *m)
+{
+    const char *why = NULL;
+    if (!move_side_note_servers(&m->to) || !move_side_read(&m->from))
+        return false;
+    for (unsigned i = 0; i < move_side_count(&m->from) && m->follow.is_caught_up && !why; i++)
+        why = move_rules_refusal_for_source(&m->from.shard[i], m->follow.record.move);
+    return !why || move_fail(&m->fault, MOVE_FAULT_FINAL, "%s", why);
+}
+
 /* True: the time for the switch has come. */
 static bool
 follow(struct move *m)
 {
     struct move_follow *f = &m->follow;
-    int64_t noted_ms = m->shown_ms = clock_ms();
+    int64_t reviewed_ms = m->shown_ms = clock_ms();
     for (;; move_follow_rest(f)) {
         if (!move_follow_round(f))
             return false;
-        if (clock_ms() - noted_ms >= NOTE_SERVERS_MS) {
-            if (!move_side_note_servers(&m->from) || !move_side_note_servers(&m->to))
+        if (clock_ms() - reviewed_ms >= REVIEW_MS) {
+            if (!review_sides(m))
                 return false;
-            noted_ms = clock_ms();
+            reviewed_ms = clock_ms();
         }
         const bool is_first = f->is_caught_up && !m->has_followed;
         m->has_followed |= is_first;
         show_progress(m, is_first);
-        if (m->o->switches && f->is_caught_up && f->slots.is_at_rest)
+        if (m->o->switches && f->is_caught_up && f->slots.is_at_rest && !f->lacks_rules)
             return true;
     }
 }
@@ -95,15 +112,15 @@ source_checksum(const struct move *m)
 }
 
 static bool
-is_switching(const struct move *m)
+target_has(const struct move *m, enum move_state state)
 {
-    return move_rules_any(m->to.shard, move_side_count(&m->to), MOVE_SWITCHING);
+    return move_rules_any(m->to.shard, move_side_count(&m->to), state);
 }
 
 static bool
 decide(struct move *m, struct move_verdict *v)
 {
-    if (is_switching(m))
+    if (target_has(m, MOVE_SWITCHING))
         return move_fail(&m->fault, MOVE_FAULT_PASSING, "another tool is switching the target");
     *v = move_rules_decide(&(struct move_facts){.from = m->from.shard,
         .to = m->to.shard,
@@ -171,6 +188,8 @@ copy_or_resume(struct move *m, const struct move_verdict *v)
         fputs("resuming where the target is\n", stderr);
         return true;
     }
+    if (!move_side_is_one(&m->from) || !move_side_is_one(&m->to))
+        return false;
     if (!v->why)
         plain_printf(stderr, "copying %s to %s\n", m->o->from, m->o->to);
     else
@@ -182,8 +201,9 @@ copy_or_resume(struct move *m, const struct move_verdict *v)
     return ok;
 }
 
-/* The first decision disturbs no other tool if it is a refusal. The second one counts: until the
- * target is taken its records may change, and the source must be asked after them. */
+/* It decides twice. A refusal at the first time leaves a running tool alone. The second decision
+ * counts, because the records can change until the target is taken. The source is read after them, so
+ * that its offsets are no older than their positions. */
 static bool
 begin(struct move *m)
 {
@@ -198,6 +218,23 @@ begin(struct move *m)
 
 /* ---- attempts -------------------------------------------------------------------------------- */
 
+/* Clears is_decided if the source has lost its fence, to the operator or in a restart of Redis. But a
+ * target that has released a shard may have taken writes, so then the switch goes on in any case. */
+static bool
+review_decision(struct move *m)
+{
+    if (!move_side_take(&m->to) || !move_side_read(&m->to))
+        return false;
+    if (target_has(m, m->to.product == MOVE_KVSTASH ? MOVE_SWITCHED : MOVE_NONE))
+        return true;
+    if (!move_side_open(&m->from))
+        return false;
+    m->is_decided = move_rules_switch_holds(
+        m->from.shard, move_side_count(&m->from), m->to.shard, move_side_count(&m->to));
+    move_side_close(&m->from);
+    return true;
+}
+
 /* True: the target has been switched. */
 static bool
 attempt(struct move *m)
@@ -206,14 +243,14 @@ attempt(struct move *m)
         return false;
     if (m->o->force)
         return move_switch_force(&m->to);
-    const bool has_no_record = !move_rules_any(
-        m->to.shard, move_side_count(&m->to), MOVE_FOLLOWING);
-    if (is_switching(m) || (m->is_decided && has_no_record)) {
+    if (target_has(m, MOVE_SWITCHING) || (m->is_decided && target_has(m, MOVE_SWITCHED))) {
         m->has_begun = m->is_decided = true;
-        if (!move_switch_finish(&m->to))
+        if (!review_decision(m))
             return false;
-        puts("switched: the interrupted switch is complete; point the clients to the target");
-        return true;
+        if (m->is_decided)
+            return move_switch_finish(&m->to);
+        if (!move_switch_take_back(&m->to))
+            return false;
     }
     return begin(m) && follow(m) && move_switch(&m->follow, &m->is_decided);
 }
@@ -234,7 +271,8 @@ attempt_until_final(struct move *m)
             m->is_stale = true;
             memcpy(m->stale, m->fault.text, sizeof m->stale);
         } else if (m->has_followed || strcmp(said, m->fault.text) != 0) {
-            plain_printf(stderr, "kvstash-cli: %s; trying again\n", m->fault.text);
+            plain_printf(stderr, "kvstash-cli: %s; trying again\n%s", m->fault.text,
+                m->is_decided ? DECIDED_NOTE : "");
             memcpy(said, m->fault.text, sizeof said);
         }
         wait_ms = m->has_followed ? FIRST_WAIT_MS : wait_ms;
@@ -281,7 +319,7 @@ run(struct move *m)
     }
     plain_printf(stderr, "kvstash-cli: %s\n", m->fault.text);
     if (m->is_decided)
-        fputs("kvstash-cli: both sides may refuse writes: run the same command again\n", stderr);
+        fputs(DECIDED_NOTE, stderr);
     else if (!m->has_begun && !m->o->force)
         fputs("kvstash-cli: nothing was changed\n", stderr);
     return m->fault.kind == MOVE_FAULT_PASSING && !m->has_begun ? EXIT_NOT_REACHED : EXIT_FAILURE;

@@ -7,8 +7,10 @@
  *
  * Each target primary has a record (lib/format/move_record.h) among its data:
  *
- *     none -> copying -> following -> switching -> none        the source: none -> fenced
+ *     none -> copying -> following -> switching -> switched      the source: none -> fenced
  *                ^-----------'
+ *
+ * `switched` keeps no writer out. Redis and Valkey lose their record instead of getting that one.
  *
  * The invariants:
  *
@@ -29,13 +31,14 @@
  *    switch's comparison finds (move_compare.h).
  * 6. The two sides never both accept writes because of a switch, wherever it is interrupted. The
  *    tool fences the source (move_fence.h), applies and compares all that came before the fence,
- *    stores `switching` on all target shards, and only then deletes their records. Before the first
- *    `switching` it may lift the fence, unless a later tool has begun; from then on it only goes
- *    forward (move_switch.h). The fence of a kv-stash lasts as long as its data, and that of Redis
+ *    stores `switching` on all target shards, and only then releases them. Before the first
+ *    `switching` it may lift the fence, unless a later tool has begun. After it, a tool goes back only
+ *    if no shard is released, and the fence or a shard's data are gone (move_switch.h).
+ *    The fence of a kv-stash lasts as long as its data, and that of Redis
  *    or Valkey until a restart.
- * 7. A target with keys is replaced only if it has a record or a fence, or with --replace. So a
- *    switched target that has keys never takes the old stream again. Its whole data are kept in a
- *    file first. Without --replace no copy halves its keys, and no flush empties it.
+ * 7. Without --replace the tool replaces only an empty target, a copy, or a side with a fence; never a
+ *    switched kv-stash. The target's whole data are kept in a file first. Without --replace no copy
+ *    and no flush halves its keys.
  *
  * Process: kvstash-cli. Ends with 0 after a switch, or when a signal ends the following; with 1 and
  * a reason if the operator must act; with 2 if the command line is wrong; with 3 if a side cannot be

@@ -168,8 +168,8 @@ explain(struct move_batch *b, unsigned shard, const char *error)
     move_fail_as(to->fault, to->servers.error);
     if (to->fault->kind == MOVE_FAULT_FINAL)
         move_fail(to->fault, MOVE_FAULT_FINAL,
-            "%s. Correct the cause, and run the tool again; --replace makes a new copy",
-            to->servers.error);
+            "%s. Correct the cause, and run the tool again; --replace makes a new copy%s",
+            to->servers.error, move_side_expiry_hint(to));
 }
 
 /* Reads all replies, also after an error. *is_torn: a part of the transaction has taken effect. */

@@ -9,6 +9,7 @@
 #include "cli/move/move_fence.h"
 #include "cli/move/move_values.h"
 #include "cli/plain.h"
+#include "cli/restore/restore_check.h"
 #include "cli/transfer/import_request.h"
 #include "lib/base/keyslot.h"
 
@@ -44,7 +45,14 @@ has_users(struct move_side *to, unsigned shard, const struct resp_value *wanted,
     bool ok = there != NULL;
     for (size_t i = 0; ok && i < wanted->count; i++) {
         const char *name = wanted->child[i].text;
-        if (name && !has_name(there, name) && !(own && strcmp(name, own) == 0))
+        if (!name || has_name(there, name))
+            continue;
+        if (own && strcmp(name, own) == 0)
+            plain_printf(stderr,
+                "kvstash-cli: warning: %s lacks the user '%.100s': create it if other clients "
+                "than this tool use it\n",
+                to->servers.all[shard].name, name);
+        else
             ok = move_fail(to->fault, MOVE_FAULT_FINAL,
                 "%s lacks the user '%.100s' of the source: create the users that ACL LIST shows "
                 "there, or use --ignore-users",
@@ -63,6 +71,21 @@ move_check_users(struct move_side *from, struct move_side *to)
         ok = has_users(to, i, wanted, from->o.at.user);
     resp_value_destroy(wanted);
     return ok;
+}
+
+/* ---- memory ---------------------------------------------------------------------------------- */
+
+bool
+move_check_room(struct move_side *to)
+{
+    char limit[RESTORE_LIMIT_NAME];
+    for (unsigned i = 0; i < move_side_count(to) && !to->o.ignore_memory; i++)
+        if (restore_check_is_full(&to->servers, &to->servers.all[i], limit))
+            return move_fail(to->fault, MOVE_FAULT_FINAL,
+                "%s is above %s, so once switched it evicts keys or refuses writes: raise that "
+                "limit, or use --ignore-memory",
+                to->servers.all[i].name, limit);
+    return true;
 }
 
 /* ---- an emptied source ----------------------------------------------------------------------- */
@@ -103,8 +126,7 @@ is_enough(struct move_fault *fault, const char *name, uint64_t keys, uint64_t ke
     return !move_rules_halves(keys, kept) ||
         move_fail(fault, MOVE_FAULT_FINAL,
             "%s has only %" PRIu64 " keys, and a copy would replace %" PRIu64
-            " of the target. If the source has lost its data, serve the target's with --to TARGET "
-            "--switch --force. Otherwise use --replace",
+            " of the target. " MOVE_CHECK_IF_EMPTIED,
             name, keys, kept);
 }
 

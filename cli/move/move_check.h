@@ -11,8 +11,14 @@
 #include "cli/move/move_side.h"
 #include "cli/transfer/source.h"
 
+#define MOVE_CHECK_IF_EMPTIED                                                                      \
+    "If the source has lost its data, serve the target's with --to TARGET --switch --force. "      \
+    "Otherwise use --replace"
+
 /* Has the target each user of the source, other than the tool's own? It compares only names. */
 bool move_check_users(struct move_side *from, struct move_side *to);
+/* Is the target within its limits of memory? A kv-stash ignores them while it follows. */
+bool move_check_room(struct move_side *to);
 /* Would a copy with so many keys from each source shard leave at least half of the target's? Between
  * clusters that must hold for the slots of each source shard. */
 bool move_check_not_halved(struct move_side *from, struct move_side *to, const uint64_t *keys);

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <strings.h>
 #include <sys/param.h>
 
 #include "cli/transfer/command_reach.h"
@@ -77,10 +78,10 @@ move_command_put_value(struct move_follow *f, const struct move_value *v)
         return true;
     }
     snprintf(expires, sizeof expires, "%" PRId64, MAX(v->expires_ms, 0));
-    const struct resp_arg dump = {.data = v->dump->text, .len = v->dump->len};
     move_batch_add(&f->batch, shard, slot, key->db, 6,
         (struct resp_arg[]){import_text("RESTORE"), key->name, import_text(expires),
-            payload_for_target(f, dump), import_text("ABSTTL"), import_text("REPLACE")});
+            payload_for_target(f, move_value_dump(v)), import_text("ABSTTL"),
+            import_text("REPLACE")});
     return true;
 }
 
@@ -198,18 +199,34 @@ split_command(const struct route *whole)
 
 /* ---- commands without keys ------------------------------------------------------------------- */
 
-/* *stays: the target has keys in other databases, and keeps them. */
+/* *is_small: the FLUSHDB leaves half of the target's keys. Earlier ones count too, because a script
+ * may flush one database after another. */
 static bool
-ask_other_databases(const struct route *r, bool *stays)
+judge_flush(const struct route *r, bool *is_small)
 {
-    struct resp_value *info = move_side_ask(r->f->to, 0, RESTORE_WORDS("INFO", "keyspace"));
-    uint64_t db, keys;
+    struct move_follow *f = r->f;
+    struct resp_value *info = move_side_ask(f->to, 0, RESTORE_WORDS("INFO", "keyspace"));
+    uint64_t db, keys, all = 0, left = 0;
     if (!info)
         return false;
-    for (const char *at = info->text; at && move_side_next_database(&at, &db, &keys);)
-        *stays |= db != r->item->db && !r->f->has_flushed;
+    for (const char *at = info->text; at && move_side_next_database(&at, &db, &keys);) {
+        all += keys;
+        left += db != r->item->db ? keys : 0;
+    }
     resp_value_destroy(info);
+    f->unflushed_keys = MAX(f->unflushed_keys, all);
+    *is_small = !f->has_flushed && !move_rules_halves(left, f->unflushed_keys);
+    f->has_flushed = true;
     return true;
+}
+
+/* Any other name may be that of a renamed FLUSHALL. */
+static bool
+is_known_keyless(const struct item *item)
+{
+    const struct resp_arg *name = &item->argv[0];
+    return is(item, "flushdb") || is(item, "swapdb") ||
+        (name->len > strlen("ft.") && strncasecmp(name->data, "ft.", strlen("ft.")) == 0);
 }
 
 static bool
@@ -217,14 +234,10 @@ take_keyless(const struct route *r)
 {
     struct move_follow *f = r->f;
     bool is_sent = !move_side_is_cluster(f->from) && !move_side_is_cluster(f->to) &&
-        !is(r->item, "flushall");
-    if (is_sent && is(r->item, "flushdb")) {
-        is_sent = false;
-        if ((!f->batch.in_transaction && !move_follow_store(f)) ||
-            !ask_other_databases(r, &is_sent))
-            return false;
-        f->has_flushed = true;
-    }
+        is_known_keyless(r->item);
+    if (is_sent && is(r->item, "flushdb") &&
+        !((f->batch.in_transaction || move_follow_store(f)) && judge_flush(r, &is_sent)))
+        return false;
     if (!is_sent)
         return refuse(r, MOVE_FAULT_STALE, "");
     f->has_written_all = true;
@@ -250,7 +263,7 @@ take_write(struct route *r)
     struct move_follow *f = r->f;
     const bool has_cluster = move_side_is_cluster(f->from) || move_side_is_cluster(f->to);
     /* Between two servers the keys do not matter, and finding some takes a question. */
-    if (!has_cluster && !f->notes_keys && !is(r->item, "flushall") && !is(r->item, "flushdb"))
+    if (!has_cluster && !f->notes_keys && command_filter_knows_keys(&f->commands, r->item))
         return add_command(r);
     if (!command_filter_each_key(
             &f->commands, &move_side_link(f->from, 0)->address, r->item, note_key, r))

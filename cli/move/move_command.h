@@ -6,8 +6,9 @@
  *     DEL, UNLINK, MSET, MSETNX     are split if a cluster needs that
  *     RESTORE                       gets the payload that the target reads
  *     FUNCTION                      all libraries are copied: each source shard has the same command
- *     FLUSHALL, and any other command without keys that a cluster cannot take, need a new copy. So
- *                                   does a FLUSHDB that would empty the target
+ *     FLUSHDB, SWAPDB, FT.*         go as they are between two servers, unless a FLUSHDB would delete
+ *                                   more than half of the target's keys
+ *     all others without keys       need a new copy
  *
  * Process: kvstash-cli. Fails: false, with the fault.
  */

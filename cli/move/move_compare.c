@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "cli/move/move_series.h"
 #include "cli/move/value_digest.h"
 #include "cli/progress.h"
 #include "cli/transfer/import_request.h"
@@ -16,25 +17,36 @@
 #define HORIZON_MS 1000
 #define FOLLOW_MS 40 /* the comparison leaves the streams alone for so long */
 
-enum verdict { SAME, UNKNOWN, DIFFERENT, LOST };
+enum verdict {
+    SAME,
+    UNKNOWN, /* the next pass compares the key again */
+    DIFFERENT,
+    LOST,      /* the target may have expired it too early */
+    SAME_HEAD, /* of two time series; their samples decide */
+};
 
-static bool
-is_in_time(struct move_compare *c)
+bool
+move_compare_is_in_time(struct move_compare *c)
 {
-    return move_may_go_on(c->f->fault) &&
-        (c->deadline_ms == 0 || clock_ms() < c->deadline_ms ||
-            move_fail(c->f->fault, MOVE_FAULT_FINAL,
-                "the last writes could not be applied and compared in time: try again with fewer "
-                "writes and no slots moving, or raise --max-pause"));
+    const int64_t left_ms = c->deadline_ms - clock_ms();
+    if (c->deadline_ms == 0)
+        return move_may_go_on(c->f->fault);
+    if (left_ms <= 0)
+        return move_fail(c->f->fault, MOVE_FAULT_FINAL,
+            "the last writes could not be applied and compared in time: check the network, try "
+            "again with fewer writes and no slots moving, or raise --max-pause");
+    move_side_limit_wait(c->f->from, (int)left_ms);
+    move_side_limit_wait(c->f->to, (int)left_ms);
+    return move_may_go_on(c->f->fault);
 }
 
-/* A goal that is open may be older than this call, so then the next one counts. */
+/* The follower's present goal is older than this call. If it has one, it must reach the next too. */
 bool
 move_compare_catch_up(struct move_compare *c)
 {
     struct move_follow *f = c->f;
     for (unsigned goals = f->goal_ms == 0 ? 1 : 2; goals > 0; goals -= f->goal_ms == 0)
-        if (!is_in_time(c) || !move_follow_round(f))
+        if (!move_compare_is_in_time(c) || !move_follow_round(f))
             return false;
     c->followed_ms = clock_ms();
     return true;
@@ -59,11 +71,10 @@ static bool
 digest_of(struct move_compare *c, const struct move_value *v, int64_t horizon_ms,
     struct value_digest *digest)
 {
-    struct item item = {0};
+    struct item item = {.kind = ITEM_KEY};
     *digest = (struct value_digest){0};
     return !is_there(v, horizon_ms) ||
-        (move_payload_read(
-             &c->payload, (struct resp_arg){.data = v->dump->text, .len = v->dump->len}, &item) &&
+        (move_payload_read(&c->payload, move_value_dump(v), &item) &&
             value_digest_of(&c->reader, &item, horizon_ms, digest));
 }
 
@@ -82,7 +93,7 @@ judge(struct move_compare *c, const struct move_value *from, const struct move_v
         return DIFFERENT;
     if (ours.sum == theirs.sum && same_time) {
         c->by_type += ours.is_of_type && c->is_scanning;
-        return SAME;
+        return ours.is_series ? SAME_HEAD : SAME;
     }
     const bool may_have_expired = to->state == MOVE_VALUE_ABSENT || from->expires_ms >= 0 ||
         ours.has_times;
@@ -92,9 +103,22 @@ judge(struct move_compare *c, const struct move_value *from, const struct move_v
         : DIFFERENT;
 }
 
+/* A rule's destination changes although no stream names it. So only the pause can show that samples
+ * differ. False: a connection is lost. */
+static bool
+judge_samples(struct move_compare *c, const struct move_value *from, const struct move_value *to,
+    enum verdict *v)
+{
+    bool are_same;
+    if (!move_series_compare(c->f->from, from->shard, c->f->to, to->shard, from->key, &are_same))
+        return false;
+    *v = are_same ? SAME : c->deadline_ms == 0 ? UNKNOWN : DIFFERENT;
+    return true;
+}
+
 /* ---- some keys ------------------------------------------------------------------------------- */
 
-/* Nobody is asked for a key that the follower has yet to copy by value. */
+/* A key that the follower has yet to copy by value stays unread, so the next pass has it again. */
 static void
 aim(struct move_follow *f, const struct set_key *key, struct move_value *from,
     struct move_value *to)
@@ -113,7 +137,7 @@ compare_keys(struct move_compare *c, const struct set_key *const *keys, size_t c
     struct move_value from[MOVE_VALUES_MAX], to[MOVE_VALUES_MAX];
     for (size_t i = 0; i < count; i++)
         aim(f, keys[i], &from[i], &to[i]);
-    const bool ok = move_values_ask(f->to, to, count, MOVE_VALUES_WHOLE) &&
+    bool ok = move_values_ask(f->to, to, count, MOVE_VALUES_WHOLE) &&
         move_values_read(f->from, from, count, MOVE_VALUES_WHOLE) &&
         move_values_receive(f->to, to, count, MOVE_VALUES_WHOLE);
     c->allowed = move_values_next_count(from, count, c->allowed);
@@ -121,8 +145,10 @@ compare_keys(struct move_compare *c, const struct set_key *const *keys, size_t c
     for (size_t i = 0; i < count && ok; i++) {
         struct key_set *const sets[] = {
             [UNKNOWN] = &f->written, [DIFFERENT] = &c->differing, [LOST] = &c->lost};
-        const enum verdict v = judge(c, &from[i], &to[i], horizon_ms);
-        if (v != SAME)
+        enum verdict v = judge(c, &from[i], &to[i], horizon_ms);
+        ok = v != SAME_HEAD ||
+            (move_compare_is_in_time(c) && judge_samples(c, &from[i], &to[i], &v));
+        if (ok && v != SAME)
             key_set_add(sets[v], keys[i]->db, keys[i]->name);
     }
     move_values_free(from, count);
@@ -150,7 +176,7 @@ static bool
 keep_following(struct move_compare *c)
 {
     if (c->deadline_ms != 0 || clock_ms() - c->followed_ms < FOLLOW_MS)
-        return is_in_time(c);
+        return move_compare_is_in_time(c);
     return move_compare_catch_up(c);
 }
 
@@ -169,8 +195,8 @@ has_no_difference(struct move_compare *c)
     return count == 0 ||
         move_fail(c->f->fault, MOVE_FAULT_FINAL,
             "%" PRIu64 " keys differ, such as %s: make sure that no client writes to the target, "
-            "and make a new copy with --replace",
-            count, example);
+            "and make a new copy with --replace%s",
+            count, example, move_side_expiry_hint(c->f->to));
 }
 
 static bool
@@ -218,6 +244,7 @@ scan_database(struct move_compare *c, struct move_side *s, unsigned shard, uint6
 {
     char cursor[64] = "0", number[24];
     bool ok;
+    c->allowed = MOVE_VALUES_FIRST; /* its values may be far larger than the last database's */
     snprintf(number, sizeof number, "%" PRIu64, db);
     do {
         struct resp_value *step = move_side_tell(s, shard, RESTORE_WORDS("SELECT", number))
@@ -289,7 +316,8 @@ move_compare_all(struct move_compare *c)
     return ok;
 }
 
-/* In the pause nothing can follow a value that is read now, so the positions stay exact. */
+/* Copies the lost keys again. That is safe only in the pause: otherwise the stream could still bring
+ * a write that the copied value has already. */
 static bool
 repair(struct move_compare *c)
 {

@@ -8,8 +8,8 @@
  *     move_compare_all       scans both sides
  *     move_compare_written   compares the keys that were written since the last pass
  *
- * Both compare type, expiry and contents (value_digest.h). What expires within a second counts as
- * absent. Redis and Valkey expire keys by their own clock, so as targets they may lose a key whose
+ * Both compare type, expiry and contents (value_digest.h, move_series.h). A key that expires within
+ * a second counts as absent. Redis and Valkey expire keys by their own clock, so as targets they may lose a key whose
  * time the source has just extended. Such keys are not counted as different, but copied again in the
  * pause.
  *
@@ -44,6 +44,8 @@ bool move_compare_all(struct move_compare *c);
 bool move_compare_written(struct move_compare *c);
 /* After a pass: how many keys has the next one? With 0, both sides are equal as of the pass's end. */
 size_t move_compare_left(const struct move_compare *c);
+/* False: the deadline has passed. Otherwise neither side gets longer than that for a reply. */
+bool move_compare_is_in_time(struct move_compare *c);
 /* Runs rounds until the target has all that the source had at the call. */
 bool move_compare_catch_up(struct move_compare *c);
 void move_compare_end(struct move_compare *c);

@@ -3,6 +3,8 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "cli/interrupt.h"
 #include "cli/move/move_check.h"
@@ -16,6 +18,8 @@
 #include "lib/base/clock.h"
 
 #define COPY_REPLY_MS 120000 /* a flush, a large value, or replicas that confirm a step */
+#define SHRINK_MAX 10u
+#define SMALL_BYTES (64u << 10) /* the other records of a snapshot may take so much */
 
 struct copy {
     struct move_follow *f;
@@ -29,7 +33,8 @@ struct copy {
     bool is_refused; /* before_change has set the fault */
 };
 
-/* A failure of the shared code is a sentence. It passes if the target has lost a primary. */
+/* Restore and import report only a sentence. Another attempt may help if the target has lost a
+ * primary. */
 static bool
 fail_as_target(struct copy *c, const char *sentence)
 {
@@ -39,20 +44,53 @@ fail_as_target(struct copy *c, const char *sentence)
     return false;
 }
 
-/* The source may have been emptied since INFO counted its keys. */
+/* A target without a record has accepted writes while the snapshots came. No file has those. */
+static bool
+is_still_empty(struct copy *c)
+{
+    if (c->verdict->keeps || move_rules_any(c->to->shard, move_side_count(c->to), MOVE_COPYING))
+        return true;
+    return move_side_read(c->to) &&
+        (move_side_keys(c->to) == 0 ||
+            move_fail(c->f->fault, MOVE_FAULT_FINAL,
+                "the target was empty, but has got %" PRIu64 " keys meanwhile: keep its clients "
+                "away, and use --replace, which keeps these keys in a file",
+                move_side_keys(c->to)));
+}
+
+/* Clients of an emptied source soon make its few keys again, such as queues. So the sizes count too. */
+static bool
+is_large_enough(struct copy *c)
+{
+    const char *kept = c->to->servers.kept;
+    struct stat file;
+    if (!kept[0] || stat(kept, &file) != 0 ||
+        (uint64_t)file.st_size <= c->loaded->total * SHRINK_MAX + SMALL_BYTES)
+        return true;
+    if (unlink(kept) == 0) /* each restart of a service would leave another one */
+        plain_printf(stderr, "%s is deleted again; the target keeps its data\n", kept);
+    return move_fail(c->f->fault, MOVE_FAULT_FINAL,
+        "the source has less than a tenth of the target's bytes. " MOVE_CHECK_IF_EMPTIED);
+}
+
+/* The source may have been emptied since INFO counted its keys. The record has a time, so that the
+ * target's lag grows while the copy is incomplete. */
 static bool
 store_copying(struct copy *c)
 {
     struct move_record *record = &c->f->record;
-    if (!move_may_go_on(c->f->fault) ||
+    if (!move_may_go_on(c->f->fault) || !is_still_empty(c) ||
         (c->verdict->must_not_halve &&
-            !move_check_not_halved(c->f->from, c->to, c->snapshots.keys)))
+            !(move_check_not_halved(c->f->from, c->to, c->snapshots.keys) && is_large_enough(c))))
         return false;
     c->has_begun = true;
+    move_fence_warn_of_files(c->to);
     if (c->to->product != MOVE_KVSTASH && !move_fence_lift(c->to))
         return false;
     for (unsigned i = 0; i < move_side_count(c->to); i++) {
+        const int64_t former_ms = c->to->shard[i].record.time_ms;
         c->to->shard[i].record = (struct move_record){.state = MOVE_COPYING,
+            .time_ms = former_ms != 0 ? former_ms : record->time_ms,
             .move = record->move,
             .run = record->run,
             .source = record->source};
@@ -87,12 +125,14 @@ restore_snapshots(struct copy *c)
 
 /* ---- into Redis and Valkey ------------------------------------------------------------------- */
 
-/* FUNCTION FLUSH deletes the record too, so one transaction brings it back. */
+/* Many servers have FLUSHALL disabled. FUNCTION FLUSH deletes the record too,
+ * so one transaction brings it back. */
 static bool
 clear_shard(struct copy *c, unsigned shard)
 {
     struct move_side *to = c->to;
-    return move_side_tell(to, shard, RESTORE_WORDS("FLUSHALL", "SYNC")) &&
+    const bool is_empty = to->shard[shard].keys == 0 && !to->shard[shard].has_indexes;
+    return (is_empty || move_side_tell(to, shard, RESTORE_WORDS("FLUSHALL", "SYNC"))) &&
         move_side_tell(to, shard, RESTORE_WORDS("MULTI")) &&
         move_side_tell(to, shard, RESTORE_WORDS("FUNCTION", "FLUSH")) &&
         move_side_put_record(to, shard, &to->shard[shard].record) &&

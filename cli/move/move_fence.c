@@ -150,8 +150,9 @@ move_fence_set(struct move_side *s, uint64_t move)
 static bool
 lift_shard(struct move_side *s, unsigned shard)
 {
+    const struct move_record *former = &s->shard[shard].record;
     if (s->product == MOVE_KVSTASH)
-        return move_side_put_record(s, shard, NULL);
+        return move_side_put_record(s, shard, former->state == MOVE_SWITCHED ? former : NULL);
     return change_primary(s, shard, 0) && change_replicas(s, shard, 0);
 }
 
@@ -164,6 +165,46 @@ move_fence_lift(struct move_side *s)
         ok &= !s->shard[i].is_fenced;
     }
     return ok;
+}
+
+void
+move_fence_warn_of_files(const struct move_side *s)
+{
+    for (unsigned i = 0; i < move_side_count(s); i++)
+        if (s->product != MOVE_KVSTASH && s->shard[i].is_fenced)
+            plain_printf(stderr,
+                "kvstash-cli: warning: %s loses its fence now. If CONFIG REWRITE or a sentinel has "
+                "stored " SETTING " meanwhile, send CONFIG REWRITE there and to its replicas\n",
+                s->servers.all[i].name);
+}
+
+bool
+move_fence_lift_all(struct move_side *s)
+{
+    move_fence_warn_of_files(s);
+    for (unsigned i = 0; i < move_side_count(s); i++)
+        if (s->product != MOVE_KVSTASH && !s->shard[i].is_fenced && !change_replicas(s, i, 0))
+            return false;
+    return move_fence_lift(s);
+}
+
+static bool
+unblock(struct move_side *s, unsigned shard, const char *id, const char *line)
+{
+    const char *flags = strstr(line, " flags=");
+    const bool is_blocked = flags && memchr(flags, 'b', 1 + strcspn(flags + 1, " "));
+    return !is_blocked || move_side_tell(s, shard, RESTORE_WORDS("CLIENT", "UNBLOCK", id, "ERROR"));
+}
+
+/* A kv-stash has ended these waits when it got its fence. */
+void
+move_fence_end_waits(struct move_side *s)
+{
+    for (unsigned i = 0; s->product != MOVE_KVSTASH && i < move_side_count(s); i++)
+        if (!move_side_each_client(s, i, unblock))
+            plain_printf(stderr,
+                "kvstash-cli: warning: %s. Close the connections of blocked clients there\n",
+                s->fault->text);
 }
 
 const char *

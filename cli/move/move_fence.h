@@ -20,14 +20,21 @@
 bool move_fence_read(struct move_side *s, unsigned shard);
 /* Will this login be able to pause and fence the side? It changes nothing. */
 bool move_fence_is_possible(struct move_side *s);
-/* The part that no client notices, and that may take seconds: the replicas of Redis and Valkey. One
- * that cannot be reached gets a warning. */
+/* Fences the replicas of Redis and Valkey. That may take seconds, but no client notices it. A replica
+ * that cannot be reached causes a warning. */
 bool move_fence_prepare(struct move_side *s, uint64_t move);
-/* Then this fences all shards. Afterwards no write is running there. It ends a CLIENT PAUSE of kv-stash,
+/* Fences all shards. Afterwards no write is running there. It ends a CLIENT PAUSE of kv-stash,
  * which would hold the record back. */
 bool move_fence_set(struct move_side *s, uint64_t move);
 /* Lifts the fence of every shard that has one, and goes on after a failure. */
 bool move_fence_lift(struct move_side *s);
+/* Before the fence of an earlier switch is lifted: the configuration file of Redis may have it too. */
+void move_fence_warn_of_files(const struct move_side *s);
+/* Does both of these, and frees replicas that an interrupted switch has fenced before their primary. */
+bool move_fence_lift_all(struct move_side *s);
+/* After a switch: clients that wait in BLPOP or XREAD get an error, because no data will come. A
+ * failure causes a warning. */
+void move_fence_end_waits(struct move_side *s);
 /* Says how the side refuses writes, and for how long. */
 const char *move_fence_describe(const struct move_side *s);
 

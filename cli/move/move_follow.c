@@ -9,6 +9,7 @@
 
 #include "cli/interrupt.h"
 #include "cli/move/move_command.h"
+#include "cli/move/move_series.h"
 #include "cli/transfer/import_request.h"
 #include "lib/base/clock.h"
 #include "lib/base/keyslot.h"
@@ -19,6 +20,7 @@
 #define ROUND_MS 10   /* at least so long from one round to the next, when it has caught up */
 #define STORE_MS 1000 /* an idle shard's position must stay in the backlog, and its time fresh */
 #define QUIET_MS 100
+#define AT_REST_MS 5000     /* redis-cli opens the next slot of a resharding sooner */
 #define SYNC_REPLY_MS 60000 /* the source sends an empty line each second until its snapshot */
 
 /* ---- streams --------------------------------------------------------------------------------- */
@@ -31,6 +33,7 @@ open_stream(struct move_follow *f, unsigned shard, struct slot_source_wish wish,
     xassert(!s->is_open);
     address.reply_ms = SYNC_REPLY_MS;
     wish.is_valkey = f->from->product == MOVE_VALKEY;
+    wish.confirms_nothing = f->from->product != MOVE_KVSTASH;
     wish.shows_progress = !f->from->o.quiet;
     if (!nameless_create(&s->changes))
         return move_fail(f->fault, MOVE_FAULT_FINAL, MOVE_NO_FILE, strerror(errno));
@@ -135,7 +138,7 @@ survey(struct move_follow *f)
 static bool
 is_by_command(const struct move_follow *f)
 {
-    return slot_set_next(&f->slots.by_value, -1) < 0;
+    return slot_set_next(&f->slots.by_value, -1) < 0 && !f->lacks_rules;
 }
 
 static void
@@ -252,6 +255,26 @@ take_stream(struct move_follow *f, unsigned shard)
 
 /* ---- 3. values ------------------------------------------------------------------------------- */
 
+/* DUMP leaves out the rules of a time series, and no stream names their destinations. */
+static bool
+note_rules(struct move_follow *f, const struct move_value *v)
+{
+    struct item item = {.kind = ITEM_KEY};
+    return f->lacks_rules || !move_side_is_cluster(f->from) || v->state != MOVE_VALUE_PRESENT ||
+        !move_payload_read(&f->payload, move_value_dump(v), &item) || !item_is_series(&item) ||
+        move_series_ask_rules(f->from, v->shard, v->key, &f->lacks_rules);
+}
+
+/* Only a new copy brings these rules back. It waits for the end of all slot moves. */
+static bool
+check_rules(struct move_follow *f)
+{
+    if (!f->lacks_rules || !f->slots.is_at_rest)
+        f->moved_ms = clock_ms();
+    return clock_ms() - f->moved_ms < AT_REST_MS ||
+        move_fail(f->fault, MOVE_FAULT_STALE, "time series with rules have moved at the source");
+}
+
 static bool
 copy_values(struct move_follow *f, struct move_value *values, size_t count)
 {
@@ -262,7 +285,7 @@ copy_values(struct move_follow *f, struct move_value *values, size_t count)
     ok = ok && move_values_read(f->from, values, count, MOVE_VALUES_ASKING);
     for (struct move_value *v = values; v < values + count && ok; v++) {
         if (v->state != MOVE_VALUE_UNREAD) {
-            ok = move_command_put_value(f, v);
+            ok = note_rules(f, v) && move_command_put_value(f, v);
             continue;
         }
         key_set_add(&f->unread, v->key->db, v->key->name);
@@ -308,7 +331,7 @@ note_progress(struct move_follow *f)
         has_reached_goal &= f->stream[i].at.offset >= f->stream[i].goal;
     }
     if (has_reached_goal) {
-        f->record.time_ms = f->goal_ms;
+        f->record.time_ms = f->lacks_rules ? f->record.time_ms : f->goal_ms;
         f->goal_ms = 0;
     }
     if (f->is_caught_up && !is_by_command(f)) {
@@ -317,7 +340,7 @@ note_progress(struct move_follow *f)
     }
 }
 
-/* The writes before a flush still belong into the copy that is kept. */
+/* The writes before a flush must reach the target: it may be switched, or kept in a file. */
 static bool
 commit_before_stale(struct move_follow *f)
 {
@@ -334,7 +357,7 @@ move_follow_round(struct move_follow *f)
     const bool was_by_command = is_by_command(f);
     const int64_t time_ms = f->record.time_ms;
     f->round_ms = clock_ms();
-    if (!move_may_go_on(f->fault) || !survey(f))
+    if (!move_may_go_on(f->fault) || !survey(f) || !check_rules(f))
         return false;
     for (unsigned i = 0; i < move_side_count(f->from); i++)
         if (!take_stream(f, i))

@@ -43,6 +43,7 @@ struct move_follow {
     struct move_batch batch;
     struct key_set unread; /* keys whose values the next round copies */
     bool has_new_libraries;
+    bool lacks_rules;  /* a time series has lost them on its way, so the target needs a new copy */
     bool is_caught_up; /* the last round has reached the end of all streams */
     uint64_t writes;   /* commands that were sent to the target */
     int64_t lag_ms;    /* the age of the copy when it last reached a goal */
@@ -55,7 +56,9 @@ struct move_follow {
     struct command_filter commands;
     struct move_payload payload;
     bool has_flushed;            /* the batch has a FLUSHDB */
+    uint64_t unflushed_keys;     /* the most keys that the target has had before a FLUSHDB */
     int64_t round_ms, stored_ms; /* when the last round began, and all shards last got a record */
+    int64_t moved_ms;            /* with lacks_rules: when a slot was last seen moving */
     uint64_t target_map;
     uint16_t order[MOVE_SHARDS_MAX]; /* the source's shard for each position of the record */
     unsigned positions;

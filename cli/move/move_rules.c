@@ -23,7 +23,8 @@ move_rules_halves(uint64_t source_keys, uint64_t target_keys)
 static bool
 is_target(const struct move_shard *s)
 {
-    return s->record.state != MOVE_NONE && s->record.state != MOVE_FENCED;
+    const enum move_state state = s->record.state;
+    return state == MOVE_COPYING || state == MOVE_FOLLOWING || state == MOVE_SWITCHING;
 }
 
 static uint64_t
@@ -35,6 +36,37 @@ move_of_target(const struct move_facts *f)
     return 0;
 }
 
+static bool
+has_fence_of(const struct move_shard *s, uint64_t move)
+{
+    return s->is_fenced && move != 0 && s->fence_tag == move % MOVE_FENCE_TAGS;
+}
+
+bool
+move_rules_switch_holds(
+    const struct move_shard *from, unsigned sources, const struct move_shard *to, unsigned targets)
+{
+    bool holds = move_rules_any(to, targets, MOVE_SWITCHING);
+    for (const struct move_shard *t = to; t < to + targets; t++)
+        holds &= t->record.state == MOVE_SWITCHING || t->record.state == MOVE_FOLLOWING;
+    for (const struct move_shard *s = from; s < from + sources; s++)
+        holds &= has_fence_of(s, to->record.move);
+    return holds;
+}
+
+const char *
+move_rules_refusal_for_source(const struct move_shard *s, uint64_t move)
+{
+    if (is_target(s))
+        return "the source is itself the target of a move: exchange --from and --to, or switch "
+               "that move first. If it is over, use --to SOURCE --switch --force";
+    if (s->is_fenced && !has_fence_of(s, move))
+        return "a switch has already moved the writes away from the source: name the side that has "
+               "them with --from. To let the source accept writes again, use --to SOURCE --switch "
+               "--force";
+    return NULL;
+}
+
 static const char *
 refusal_for_source(const struct move_facts *f, const struct move_shard *s, uint64_t move)
 {
@@ -42,13 +74,7 @@ refusal_for_source(const struct move_facts *f, const struct move_shard *s, uint6
         if (s->run_id[0] && strcmp(s->run_id, t->run_id) == 0)
             return "--from and --to lead to the same primary: name a target that is no replica of "
                    "the source";
-    if (is_target(s))
-        return "the source is itself the target of a move: switch that move first, or exchange "
-               "--from and --to";
-    if (s->is_fenced && (move == 0 || s->fence_tag != move % MOVE_FENCE_TAGS))
-        return "a switch has already moved the writes away from the source: exchange --from and "
-               "--to to go back, or let it accept writes again with --to SOURCE --switch --force";
-    return NULL;
+    return move_rules_refusal_for_source(s, move);
 }
 
 static const char *
@@ -56,9 +82,20 @@ refusal_for_target(const struct move_facts *f, const struct move_shard *t)
 {
     if (f->run != 0 && is_target(t) && t->record.run > f->run)
         return "another kvstash-cli move has taken over the target";
-    if (!f->replaces && t->keys > 0 && !is_target(t) && !t->is_fenced)
-        return "the target has keys, and no move is under way there, or it has been switched: name "
-               "an empty target, or use --replace, which keeps these keys in a file";
+    if (f->replaces || is_target(t) || t->is_fenced)
+        return NULL;
+    if (t->record.state == MOVE_SWITCHED)
+        return "the target has been switched, and serves its own clients. To make it a copy again, "
+               "use --replace, which keeps its keys in a file";
+    if (t->keys > 0)
+        return "the target has keys, and no move is under way there: check that --from and --to "
+               "are "
+               "not exchanged. Name an empty target, or use --replace, which keeps these keys in a "
+               "file";
+    if (t->has_indexes && move_of_target(f) == 0) /* a cluster gives them to an emptied shard too */
+        return "the target has search indexes, and the copy replaces them with the source's: "
+               "create "
+               "them after the switch, or use --replace";
     return NULL;
 }
 
@@ -99,7 +136,7 @@ decide_copy(const struct move_facts *f, uint64_t move, const char *why)
         if (!f->replaces && is_target(t) && t->record.source != f->source)
             return (struct move_verdict){.why = "the target has a copy that was made with another "
                                                 "--from: name that source, or use --replace"};
-        v.keeps |= is_whole && (t->keys > 0 || t->has_libraries);
+        v.keeps |= is_whole && (t->keys > 0 || t->has_libraries || t->has_indexes);
     }
     return v;
 }

@@ -17,7 +17,7 @@ struct move_shard {
     bool is_fenced;
     uint64_t fence_tag;
     uint64_t keys, evicted_keys;
-    bool has_libraries, is_restoring;
+    bool has_libraries, has_indexes, is_restoring;
     char run_id[MOVE_ID_DIGITS + 1];
     struct move_position end;        /* of its stream; `db` is not known */
     struct move_position former_end; /* of the stream that it has continued; id "": there is none */
@@ -44,6 +44,11 @@ struct move_verdict {
 };
 
 struct move_verdict move_rules_decide(const struct move_facts *f);
+/* Why this primary cannot be the source of the move with this number; NULL: it can. */
+const char *move_rules_refusal_for_source(const struct move_shard *s, uint64_t move);
+/* Has the target of an interrupted switch still all its shards, and the source still that fence? */
+bool move_rules_switch_holds(
+    const struct move_shard *from, unsigned sources, const struct move_shard *to, unsigned targets);
 /* Has one of these shards a record in this state? */
 bool move_rules_any(const struct move_shard *shards, unsigned count, enum move_state state);
 /* Would a copy of so many keys in place of so many look like the loss of the source's data? */

@@ -11,6 +11,7 @@
 #include "lib/base/xassert.h"
 
 #define SILENCE_MS 15000 /* a lost machine closes no connection */
+#define OTHERS_MS 2000   /* for the other named servers, which may well be down */
 #define ADDRESS_MAX (LINK_HOST_MAX + 8)
 
 /* ---- questions ------------------------------------------------------------------------------- */
@@ -64,11 +65,6 @@ read_end(
 bool
 move_side_ask_end(struct move_side *s, unsigned shard, struct move_position *end)
 {
-    struct resp_value *offset = NULL;
-    if (s->product == MOVE_KVSTASH &&
-        !(offset = move_side_ask(s, shard, RESTORE_WORDS("KVSTASH", "MOVE", "OFFSET"))))
-        return false;
-    resp_value_destroy(offset); /* it has waited for the stream, so INFO's offset is no lower */
     struct resp_value *info = move_side_ask(s, shard, RESTORE_WORDS("INFO", "replication"));
     const bool ok = info && read_end(s, shard, info, end);
     resp_value_destroy(info);
@@ -104,6 +100,15 @@ move_side_keys(const struct move_side *s)
     for (unsigned i = 0; i < s->servers.count; i++)
         keys += s->shard[i].keys;
     return keys;
+}
+
+const char *
+move_side_expiry_hint(const struct move_side *s)
+{
+    return s->product == MOVE_KVSTASH ? ""
+                                      : ". The target may also have expired a key that the source "
+                                        "has renamed or kept in time. If "
+                                        "that recurs, move by replication";
 }
 
 /* ---- records --------------------------------------------------------------------------------- */
@@ -188,20 +193,26 @@ move_side_put_record(struct move_side *s, unsigned shard, const struct move_reco
     return ok;
 }
 
-/* Redis runs nothing more of a client that it has killed, and spares the one that asks. */
-static bool
-kill_earlier_tools(struct move_side *s, unsigned shard)
+bool
+move_side_each_client(struct move_side *s, unsigned shard, move_side_client_fn *fn)
 {
     struct resp_value *list = move_side_ask(
         s, shard, RESTORE_WORDS("CLIENT", "LIST", "TYPE", "normal"));
     bool ok = list != NULL;
     for (char *rest = ok ? list->text : NULL, id[24]; rest && ok;) {
         const char *line = strsep(&rest, "\n");
-        if (strstr(line, " name=" MOVE_CLIENT_NAME " ") && sscanf(line, "id=%23[0-9]", id) == 1)
-            ok = move_side_tell(s, shard, RESTORE_WORDS("CLIENT", "KILL", "ID", id));
+        ok = sscanf(line, "id=%23[0-9]", id) != 1 || fn(s, shard, id, line);
     }
     resp_value_destroy(list);
     return ok;
+}
+
+/* Redis runs nothing more of a client that it has killed, and spares the one that asks. */
+static bool
+kill_earlier_tool(struct move_side *s, unsigned shard, const char *id, const char *line)
+{
+    return !strstr(line, " name=" MOVE_CLIENT_NAME " ") ||
+        move_side_tell(s, shard, RESTORE_WORDS("CLIENT", "KILL", "ID", id));
 }
 
 static bool
@@ -210,7 +221,7 @@ take_shard(struct move_side *s, unsigned shard)
     if (!move_side_tell(s, shard, RESTORE_WORDS("CLIENT", "SETNAME", MOVE_CLIENT_NAME)))
         return false;
     if (s->product != MOVE_KVSTASH)
-        return kill_earlier_tools(s, shard);
+        return move_side_each_client(s, shard, kill_earlier_tool);
     return move_side_tell(s, shard, RESTORE_WORDS("CLIENT", "ROLLBACK-ON-ERROR", "ON")) &&
         move_side_tell(s, shard,
             RESTORE_WORDS("KVSTASH", "MOVE", "BEGIN", s->gets_redis_stream ? "REDIS" : NULL));
@@ -259,6 +270,16 @@ read_info(struct move_shard *shard, const struct resp_value *info)
 }
 
 static bool
+read_indexes(struct move_side *s, unsigned i)
+{
+    struct resp_value *info = move_side_ask(s, i, RESTORE_WORDS("INFO", "search"));
+    const bool ok = info != NULL;
+    s->shard[i].has_indexes = restore_servers_number(info, "search_number_of_indexes") > 0;
+    resp_value_destroy(info);
+    return ok;
+}
+
+static bool
 read_shard(struct move_side *s, unsigned i)
 {
     struct resp_value *info = move_side_ask(s, i, RESTORE_WORDS("INFO"));
@@ -271,7 +292,7 @@ read_shard(struct move_side *s, unsigned i)
         read_info(&s->shard[i], info);
     }
     resp_value_destroy(info);
-    return ok && read_record(s, i) && move_fence_read(s, i);
+    return ok && read_record(s, i) && read_indexes(s, i) && move_fence_read(s, i);
 }
 
 bool
@@ -303,16 +324,25 @@ move_side_note_servers(struct move_side *s)
 
 /* ---- connections ----------------------------------------------------------------------------- */
 
+/* Copies the first address of a list, and steps over it. False: it is too long. */
+static bool
+cut_address(const char **list, char text[ADDRESS_MAX])
+{
+    const size_t len = strcspn(*list, ",");
+    snprintf(text, ADDRESS_MAX, "%.*s", (int)len, *list);
+    *list += len + ((*list)[len] == ',');
+    return len < ADDRESS_MAX;
+}
+
 /* Reads the next address of a list into the side's options. */
 static bool
 aim_at_next(struct move_side *s, const char **list)
 {
     struct link_address address = {0};
     char text[ADDRESS_MAX];
-    const size_t len = strcspn(*list, ",");
-    snprintf(text, sizeof text, "%.*s", (int)len, *list);
-    *list += len + ((*list)[len] == ',');
-    const bool ok = len < sizeof text && link_address_read(&address, text, s->host);
+    /* A URI may hold a password, which messages would show as a part of the host. */
+    const bool ok = cut_address(list, text) && !strpbrk(text, "/@") &&
+        link_address_read(&address, text, s->host);
     s->o.at.host = s->host;
     s->o.at.port = address.port;
     return ok;
@@ -347,8 +377,10 @@ open_any(struct move_side *s, const char *list)
     for (bool is_first = true; *list && move_may_go_on(s->fault); is_first = false) {
         if (aim_at_next(s, &list) && probe(s) && restore_servers_open(&s->servers, &s->o))
             return true;
+        const char *error = s->servers.error, *flags = strstr(error, " (-h"); /* move has others */
         if (is_first)
-            move_fail(s->fault, MOVE_FAULT_PASSING, "the %s: %s", s->role, s->servers.error);
+            move_fail(s->fault, MOVE_FAULT_PASSING, "the %s: %.*s", s->role,
+                flags ? (int)(flags - error) : (int)strlen(error), error);
         move_side_close(s);
     }
     return false;
@@ -366,11 +398,13 @@ move_side_open(struct move_side *s)
     buf_destroy(&list);
     if (!ok)
         return false;
+    xassert(s->servers.count > 0);
     if (s->servers.count > MOVE_SHARDS_MAX)
-        return move_fail(s->fault, MOVE_FAULT_FINAL,
+        move_fail(s->fault, MOVE_FAULT_FINAL,
             "the %s has more than %u shards: use export and import", s->role, MOVE_SHARDS_MAX);
-    s->shard = calloc(s->servers.count, sizeof *s->shard);
-    return s->shard ? move_side_read(s) : move_fail_for_memory(s->fault);
+    else if (!(s->shard = calloc(s->servers.count, sizeof *s->shard)))
+        move_fail_for_memory(s->fault);
+    return s->shard && move_side_read(s);
 }
 
 bool
@@ -379,6 +413,33 @@ move_side_open_again(struct move_side *s, const struct move_side *open)
     *s = (struct move_side){
         .role = open->role, .named = open->servers.all->name, .o = open->o, .fault = open->fault};
     return move_side_open(s);
+}
+
+static bool
+leads_here(struct move_side *s, const char *address)
+{
+    struct move_fault ignored;
+    struct move_side other = {.role = s->role, .named = address, .o = s->o, .fault = &ignored};
+    other.o.at.silence_ms = other.o.at.reply_ms = OTHERS_MS;
+    const bool ok = !move_side_open(&other) || strcmp(other.shard->run_id, s->shard->run_id) == 0 ||
+        move_fail(s->fault, MOVE_FAULT_PASSING,
+            "the %s's addresses lead to two primaries, %s and %s: name only servers of one group "
+            "or cluster, or wait for the end of its failover",
+            s->role, s->servers.all->name, other.servers.all->name);
+    move_side_destroy(&other);
+    return ok;
+}
+
+bool
+move_side_is_one(struct move_side *s)
+{
+    char address[ADDRESS_MAX];
+    for (const char *list = strchr(s->named, ',') ? s->named : ""; *list;) {
+        cut_address(&list, address);
+        if (!leads_here(s, address))
+            return false;
+    }
+    return true;
 }
 
 void

@@ -42,7 +42,10 @@ bool move_side_open(struct move_side *s);
 /* Opens `s`, which is zeroed, as a second view of an open side. Destroy it in either case. */
 bool move_side_open_again(struct move_side *s, const struct move_side *open);
 void move_side_close(struct move_side *s);
-/* Fills `shard` anew. */
+/* Do all named addresses that answer lead to the primaries of this open side? A former primary that
+ * has restarted, or an unrelated server, must not stand in for the others. */
+bool move_side_is_one(struct move_side *s);
+/* Fills `shard` again, and calls move_side_note_servers. */
 bool move_side_read(struct move_side *s);
 /* Renews `known`. A replica that an operator has detached must not stand in for its old primary. */
 bool move_side_note_servers(struct move_side *s);
@@ -76,6 +79,8 @@ move_side_owner(const struct move_side *s, unsigned slot)
     return s->servers.primaries ? s->servers.primaries->of_slot[slot] : 0;
 }
 
+/* For the end of a message about a target whose data have gone wrong: "", or a further sentence. */
+const char *move_side_expiry_hint(const struct move_side *s);
 uint64_t move_side_keys(const struct move_side *s);
 /* Finds the next database with keys in a reply to INFO, from *at on. False: there is none. */
 bool move_side_next_database(const char **at, uint64_t *db, uint64_t *keys);
@@ -89,6 +94,11 @@ struct resp_value *move_side_ask(struct move_side *s, unsigned shard, const char
 bool move_side_tell(struct move_side *s, unsigned shard, const char *const *words);
 /* Where the shard's stream ends, after all writes that a client has seen. It fails on a replica. */
 bool move_side_ask_end(struct move_side *s, unsigned shard, struct move_position *end);
+
+/* `line` is the client's in CLIENT LIST. False stops the walk. */
+typedef bool move_side_client_fn(
+    struct move_side *s, unsigned shard, const char *id, const char *line);
+bool move_side_each_client(struct move_side *s, unsigned shard, move_side_client_fn *fn);
 
 /* Shuts out the connections of earlier tools. Read the records again afterwards. */
 bool move_side_take(struct move_side *s);

@@ -2,11 +2,13 @@
 #include "cli/move/move_switch.h"
 
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
 #include <time.h>
 
+#include "cli/move/move_check.h"
 #include "cli/move/move_compare.h"
 #include "cli/move/move_fence.h"
 #include "cli/plain.h"
@@ -74,13 +76,15 @@ give_up(struct move_side *gate)
         is_serving ? "The source goes on" : STILL_FENCED);
 }
 
-/* The gate is the source once more, with connections that no failed comparison leaves with unread
- * replies. Once it is taken, a write to the target proves that no later tool has begun. One that
- * begins later shuts these connections out, so this tool can never lift that one's fence. */
+/* The gate is a second set of connections to the source. It pauses and fences, because a failed
+ * comparison can leave unread replies on the first set. After the tool has taken the gate, a write to
+ * the target proves that no later tool has begun. One that begins later shuts the gate's connections
+ * out, so this tool can never lift that one's fence. */
 static bool
 open_gate(struct move_follow *f, struct move_side *gate)
 {
-    if (!move_side_open_again(gate, f->from) || !move_side_take(gate) || !move_side_read(gate))
+    if (!move_side_is_one(f->from) || !move_side_is_one(f->to) ||
+        !move_side_open_again(gate, f->from) || !move_side_take(gate) || !move_side_read(gate))
         return false;
     bool is_same = move_side_count(gate) == move_side_count(f->from);
     for (unsigned i = 0; is_same && i < move_side_count(gate); i++) {
@@ -109,31 +113,60 @@ store_switching(struct move_follow *f)
     return true;
 }
 
+/* Redis and Valkey would list the record among their users' libraries for ever. */
 static bool
-delete_records(struct move_side *to)
+release_target(struct move_side *to)
 {
+    static const struct move_record switched = {.state = MOVE_SWITCHED};
     for (unsigned i = 0; i < move_side_count(to); i++)
-        if (!move_side_put_record(to, i, NULL))
+        if (!move_side_put_record(to, i, to->product == MOVE_KVSTASH ? &switched : NULL))
             return false;
     return true;
 }
 
-/* The shard that has shown the decision may be the first whose record is deleted, so all others get
- * it before. */
-bool
-move_switch_finish(struct move_side *to)
+/* A server that has only snapshots would return from a power cut with its former role, or without
+ * the copy. */
+static void
+begin_saves(struct move_side *s)
 {
-    if (!move_side_take(to) || !move_side_read(to))
-        return false;
+    char points[PATH_MAX];
+    for (unsigned i = 0; i < move_side_count(s); i++)
+        if (restore_servers_parameter(&s->servers, &s->servers.all[i], "save", points) &&
+            points[0] && !move_side_tell(s, i, RESTORE_WORDS("BGSAVE", "SCHEDULE")))
+            plain_printf(
+                stderr, "kvstash-cli: warning: %s. Send BGSAVE there later\n", s->fault->text);
+}
+
+static bool
+change_states(struct move_side *to, enum move_state from, enum move_state state)
+{
     for (unsigned i = 0; i < move_side_count(to); i++) {
         struct move_record *record = &to->shard[i].record;
-        if (record->state != MOVE_FOLLOWING)
+        if (record->state != from)
             continue;
-        record->state = MOVE_SWITCHING;
+        record->state = state;
         if (!move_side_put_record(to, i, record))
             return false;
     }
-    return delete_records(to);
+    return true;
+}
+
+/* All shards get `switching` first, so that the decision stays known if this run dies too. */
+bool
+move_switch_finish(struct move_side *to)
+{
+    if (!change_states(to, MOVE_FOLLOWING, MOVE_SWITCHING) || !release_target(to))
+        return false;
+    begin_saves(to);
+    puts("switched: the interrupted switch is complete; point the clients to the target");
+    return true;
+}
+
+bool
+move_switch_take_back(struct move_side *to)
+{
+    fputs("a switch was interrupted, and its result no longer holds; following again\n", stderr);
+    return change_states(to, MOVE_SWITCHING, MOVE_FOLLOWING);
 }
 
 static void
@@ -143,12 +176,25 @@ report(const struct move_compare *c, int64_t paused_ms)
            "differs\n",
         (double)paused_ms / 1000, c->keys);
     if (c->by_type > 0)
-        printf("%" PRIu64 " values of module types were compared only by type and expiry\n",
+        printf("%" PRIu64
+               " values, such as Top-K sketches, were compared only by type and expiry\n",
             c->by_type);
     if (c->repaired > 0)
         printf("%" PRIu64 " keys were copied again, because the target may have expired them\n",
             c->repaired);
     printf("point the clients to the target; the source %s\n", move_fence_describe(c->f->from));
+}
+
+/* The last write shows that the target still answers, while the fence can still be lifted. */
+static bool
+pause_and_fence(struct move_compare *c, struct move_side *gate)
+{
+    const bool ok = pause_writes(gate) && compare_rest(c) &&
+        move_fence_set(gate, c->f->record.move) && compare_rest(c) && move_follow_store(c->f);
+    if (!ok) /* a reply that came too late looks like a lost connection */
+        move_compare_is_in_time(c);
+    move_side_limit_wait(c->f->to, MOVE_REPLY_MS);
+    return ok;
 }
 
 static bool
@@ -159,15 +205,20 @@ hand_over(struct move_compare *c, struct move_side *gate, bool *is_decided)
         return give_up(gate);
     const int64_t begun_ms = clock_ms();
     c->deadline_ms = begun_ms + gate->o.max_pause_ms;
-    if (!pause_writes(gate) || !compare_rest(c) || !move_fence_set(gate, f->record.move) ||
-        !compare_rest(c))
+    if (!pause_and_fence(c, gate))
         return give_up(gate);
     *is_decided = true;
-    const bool ok = store_switching(f) && delete_records(f->to);
+    const bool ok = store_switching(f) && release_target(f->to);
     end_pause(gate);
-    if (ok)
-        report(c, clock_ms() - begun_ms);
-    return ok;
+    if (!ok)
+        return false;
+    const int64_t paused_ms = clock_ms() - begun_ms;
+    move_fence_end_waits(gate);
+    begin_saves(f->to);
+    if (gate->product == MOVE_KVSTASH) /* the fence of Redis is not among its data */
+        begin_saves(gate);
+    report(c, paused_ms);
+    return true;
 }
 
 /* An interrupted switch may have left a fence. */
@@ -175,7 +226,7 @@ static bool
 prepare(struct move_compare *c, struct move_side *gate)
 {
     struct move_side *from = c->f->from;
-    if (compare_while_serving(c) && open_gate(c->f, gate))
+    if (compare_while_serving(c) && move_check_room(c->f->to) && open_gate(c->f, gate))
         return true;
     bool is_fenced = false;
     for (unsigned i = 0; i < move_side_count(from); i++)
@@ -191,7 +242,11 @@ move_switch(struct move_follow *f, bool *is_decided)
     struct move_compare c = {.f = f};
     struct move_side gate = {0};
     *is_decided = false;
-    const bool ok = prepare(&c, &gate) && hand_over(&c, &gate, is_decided);
+    bool ok = prepare(&c, &gate);
+    /* A lost terminal must not leave both sides refusing writes. */
+    const sighandler_t on_hangup = signal(SIGHUP, SIG_IGN);
+    ok = ok && hand_over(&c, &gate, is_decided);
+    signal(SIGHUP, on_hangup);
     move_side_destroy(&gate);
     move_compare_end(&c);
     return ok;
@@ -205,13 +260,16 @@ report_reach(const struct move_side *to)
     int64_t time_ms = INT64_MAX;
     bool is_exact = true;
     for (const struct move_shard *s = to->shard; s < to->shard + move_side_count(to); s++) {
-        if (s->record.state != MOVE_FOLLOWING)
+        if (s->record.state != MOVE_FOLLOWING && s->record.state != MOVE_SWITCHING)
             continue;
         time_ms = MIN(time_ms, s->record.time_ms);
         is_exact &= s->record.count > 0;
     }
-    if (time_ms == INT64_MAX)
+    if (time_ms == INT64_MAX) {
+        printf("the target has no whole copy of a source; it has %" PRIu64 " keys\n",
+            move_side_keys(to));
         return;
+    }
     char text[40];
     struct tm utc;
     const time_t second = time_ms / 1000;
@@ -243,9 +301,17 @@ bool
 move_switch_force(struct move_side *to)
 {
     if (!is_whole(to) || !move_side_take(to) || !move_side_read(to) || !is_whole(to) ||
-        !move_fence_lift(to) || !delete_records(to))
+        !move_fence_lift_all(to) || !release_target(to))
         return false;
+    begin_saves(to);
+    if (!move_check_room(to))
+        plain_printf(stderr, "kvstash-cli: warning: %s\n", to->fault->text);
+    bool is_restoring = false;
+    for (unsigned i = 0; i < move_side_count(to); i++)
+        is_restoring |= to->shard[i].is_restoring;
     report_reach(to);
-    puts("switched: the target accepts writes");
+    puts(is_restoring ? "switched: the target answers LOADING until kvstash-cli restore gives it "
+                        "data, or each primary gets KVSTASH RESTORE END FORCE"
+                      : "switched: the target accepts writes");
     return true;
 }

@@ -4,7 +4,7 @@
  *     2. CLIENT PAUSE WRITE at the source; apply and compare the rest
  *     3. fence the source (move_fence.h); apply and compare what has come before the fence
  *     4. store `switching` on each shard of the target
- *     5. delete the target's records, so that it accepts writes; end the pause
+ *     5. release the target, so that it accepts writes; end the pause
  *
  * Only the fence decides which writes the target must have. The pause may run out or be lost in a
  * failover: it serves to hide a failed attempt from the clients.
@@ -20,8 +20,9 @@
 
 /* The follower has caught up, and no slot moves. *is_decided is set at step 4. */
 bool move_switch(struct move_follow *f, bool *is_decided);
-/* Step 5, for a target on which some shard has `switching`. */
+/* Two ends for an interrupted switch, on a target that has been taken: step 5, or back before step 4. */
 bool move_switch_finish(struct move_side *to);
+bool move_switch_take_back(struct move_side *to);
 /* Lets clients write to this side without its source, and says how far its data reach. It also
  * lifts a fence. It refuses an incomplete copy. */
 bool move_switch_force(struct move_side *to);

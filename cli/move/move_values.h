@@ -27,6 +27,13 @@ struct move_value {
     struct resp_value *dump; /* owned */
 };
 
+/* The DUMP payload of a value that is present. */
+static inline struct resp_arg
+move_value_dump(const struct move_value *v)
+{
+    return (struct resp_arg){.data = v->dump->text, .len = v->dump->len};
+}
+
 enum move_values_way {
     MOVE_VALUES_WHOLE,
     MOVE_VALUES_ASKING,  /* the same from a shard that imports the slot */

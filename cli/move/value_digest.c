@@ -5,8 +5,8 @@
  */
 #include "cli/move/value_digest.h"
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
+#include "cli/move/digest_steps.h"
+#include "cli/move/module_digest.h"
 
 #define HLL_MAGIC "HYLL"
 #define HLL_CACHE_FROM 8u
@@ -21,21 +21,9 @@ struct summing {
 };
 
 static uint64_t
-with_number(uint64_t hash, uint64_t number)
-{
-    return XXH3_64bits_withSeed(&number, sizeof number, hash);
-}
-
-static uint64_t
-with_text(uint64_t hash, const struct rdb_string *text)
-{
-    return XXH3_64bits_withSeed(rdb_string_bytes(text), text->len, hash);
-}
-
-static uint64_t
 with_id(uint64_t hash, struct rdb_id id)
 {
-    return with_number(with_number(hash, id.ms), id.seq);
+    return digest_number(digest_number(hash, id.ms), id.seq);
 }
 
 static uint64_t
@@ -43,17 +31,9 @@ hash_of_string(uint64_t hash, const struct rdb_string *text)
 {
     const char *bytes = rdb_string_bytes(text);
     if (text->len < HLL_HEADER_BYTES || memcmp(bytes, HLL_MAGIC, strlen(HLL_MAGIC)) != 0)
-        return with_text(hash, text);
+        return digest_text(hash, text);
     return XXH3_64bits_withSeed(bytes + HLL_HEADER_BYTES, text->len - HLL_HEADER_BYTES,
         XXH3_64bits_withSeed(bytes, HLL_CACHE_FROM, hash));
-}
-
-/* Packed forms store -0 as 0. */
-static uint64_t
-with_score(uint64_t hash, double score)
-{
-    score = score == 0 ? 0 : score;
-    return XXH3_64bits_withSeed(&score, sizeof score, hash);
 }
 
 static uint64_t
@@ -61,41 +41,41 @@ with_expiry(struct summing *s, uint64_t hash, int64_t expires_ms)
 {
     s->digest->has_times |= expires_ms >= 0;
     const bool is_gone = expires_ms >= 0 && expires_ms <= s->horizon_ms;
-    return is_gone ? 0 : with_number(hash, (uint64_t)expires_ms);
+    return is_gone ? 0 : digest_number(hash, (uint64_t)expires_ms);
 }
 
 static uint64_t
 hash_of_piece(struct summing *s, const struct rdb_piece *p)
 {
-    const uint64_t seed = with_number(s->family, p->kind);
+    const uint64_t seed = digest_number(s->family, p->kind);
     switch (p->kind) {
     case RDB_PIECE_STRING:
         return hash_of_string(seed, &p->value);
     case RDB_PIECE_ELEMENT:
-        return s->family == RDB_LIST ? with_number(with_text(seed, &p->value), s->number++)
-                                     : with_expiry(s, with_text(seed, &p->value), p->expires_ms);
+        return s->family == RDB_LIST ? digest_number(digest_text(seed, &p->value), s->number++)
+                                     : with_expiry(s, digest_text(seed, &p->value), p->expires_ms);
     case RDB_PIECE_SCORED:
-        return with_score(with_text(seed, &p->value), p->score);
+        return digest_real(digest_text(seed, &p->value), p->score);
     case RDB_PIECE_FIELD: {
-        const uint64_t field = with_text(with_text(seed, &p->name), &p->value);
-        return s->family == RDB_STREAM ? with_number(field, s->number++)
+        const uint64_t field = digest_text(digest_text(seed, &p->name), &p->value);
+        return s->family == RDB_STREAM ? digest_number(field, s->number++)
                                        : with_expiry(s, field, p->expires_ms);
     }
     case RDB_PIECE_ENTRY:
     case RDB_PIECE_STREAM:
-        return with_number(with_id(seed, p->id), p->count);
+        return digest_number(with_id(seed, p->id), p->count);
     case RDB_PIECE_GROUP:
-        s->group = with_text(seed, &p->name);
+        s->group = digest_text(seed, &p->name);
         return with_id(s->group, p->id);
     case RDB_PIECE_CONSUMER:
-        s->consumer = with_text(s->group, &p->name);
+        s->consumer = digest_text(s->group, &p->name);
         return 0;
     case RDB_PIECE_PENDING:
         return with_id(s->consumer, p->id);
     case RDB_PIECE_CURSOR:
-        return with_number(seed, p->count);
+        return digest_number(seed, p->count);
     case RDB_PIECE_INDEXED:
-        return with_number(with_text(seed, &p->value), p->count);
+        return digest_number(digest_text(seed, &p->value), p->count);
     default:
         return 0;
     }
@@ -116,14 +96,9 @@ value_digest_of(struct rdb_value *reader, const struct item *item, int64_t horiz
     struct summing s = {
         .digest = digest, .family = rdb_form(item->form)->family, .horizon_ms = horizon_ms};
     struct rdb_read r = rdb_read_of(item->value.data, 0, item->value.len);
-    uint64_t module = 0;
-    *digest = (struct value_digest){.is_of_type = s.family == RDB_MODULE};
-    if (digest->is_of_type) {
-        if (rdb_form_has_module(item->form) && !rdb_read_length(&r, &module))
-            return false;
-        digest->sum = with_number(s.family, module - RDB_MODULE_VERSION(module));
-        return true;
-    }
+    *digest = (struct value_digest){0};
+    if (s.family == RDB_MODULE)
+        return module_digest_of(reader, item, digest);
     reader->depth = RDB_HEADS;
     reader->fn = add_piece;
     reader->arg = &s;

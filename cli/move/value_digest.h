@@ -2,8 +2,7 @@
  *
  * It leaves out what replication does not keep equal: when and how often the entries of a stream
  * were delivered, consumers without pending entries, remembered producer IDs, and the count that a
- * HyperLogLog caches. Of a module's value it has only the type, because the same commands give
- * different bytes: graphs and sketches draw random numbers, and each product has its own format.
+ * HyperLogLog caches. module_digest.h says what it covers of the other types.
  *
  * Process: kvstash-cli. Pure.
  */
@@ -17,6 +16,7 @@ struct value_digest {
     uint64_t sum;    /* 0: nothing is left of the value */
     bool has_times;  /* some fields or members expire */
     bool is_of_type; /* it covers only the type */
+    bool is_series;  /* it covers no samples */
 };
 
 /* Fields and members that expire up to horizon_ms count as absent. `reader` is zeroed at first, and

@@ -458,25 +458,35 @@ restore_check_evicted(struct restore_servers *s, struct restore_server *server)
 }
 
 /* A user without PRECHECK sees only used_memory, which may still include some of the former data. */
-void
-restore_check_limits(struct restore_servers *s, struct restore_server *server)
+bool
+restore_check_is_full(
+    struct restore_servers *s, struct restore_server *server, char name[RESTORE_LIMIT_NAME])
 {
     struct resp_value *limit = restore_servers_ask(
         s, server, RESTORE_WORDS("KVSTASH", "PRECHECK", "LIMITS"));
     if (!limit)
-        return; /* the next step meets the lost connection */
+        return false; /* the next step meets the lost connection */
     struct resp_value *info = limit->type == RESP_ERROR
         ? restore_servers_ask(s, server, RESTORE_WORDS("INFO", "memory"))
         : NULL;
     const uint64_t maxmemory = restore_servers_number(info, "maxmemory");
     const uint64_t used = restore_servers_number(info, "used_memory");
-    if (limit->type == RESP_SIMPLE || (maxmemory != 0 && used > maxmemory))
-        plain_printf(stderr,
-            "kvstash-cli: warning: %s is above %.100s, so it may evict keys or refuse writes: "
-            "raise that limit\n",
-            server->name, info ? "maxmemory" : limit->text);
+    const bool is_named = limit->type == RESP_SIMPLE;
+    snprintf(name, RESTORE_LIMIT_NAME, "%s", is_named ? limit->text : "maxmemory");
     resp_value_destroy(limit);
     resp_value_destroy(info);
+    return is_named || (maxmemory != 0 && used > maxmemory);
+}
+
+void
+restore_check_limits(struct restore_servers *s, struct restore_server *server)
+{
+    char limit[RESTORE_LIMIT_NAME];
+    if (restore_check_is_full(s, server, limit))
+        plain_printf(stderr,
+            "kvstash-cli: warning: %s is above %s, so it may evict keys or refuse writes: "
+            "raise that limit\n",
+            server->name, limit);
     const uint64_t evicted = restore_check_evicted(s, server);
     if (evicted > server->evicted_keys)
         plain_printf(stderr,

@@ -19,6 +19,10 @@ bool restore_check(struct restore_servers *s, const struct tool_options *o, stru
 bool restore_check_rights(struct restore_servers *s, struct restore_server *server);
 /* How many keys has it evicted so far? 0 if it does not say. */
 uint64_t restore_check_evicted(struct restore_servers *s, struct restore_server *server);
+/* Is it above a limit of memory? Then `name` says which. */
+#define RESTORE_LIMIT_NAME 101u
+bool restore_check_is_full(
+    struct restore_servers *s, struct restore_server *server, char name[RESTORE_LIMIT_NAME]);
 /* Warns if the restored data exceed a limit of memory, or have lost keys to it. */
 void restore_check_limits(struct restore_servers *s, struct restore_server *server);
 

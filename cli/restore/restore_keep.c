@@ -32,7 +32,8 @@ save(struct restore_servers *s, const struct tool_options *o, char *path)
     const char *remedy = o->members
         ? "make room in the data directory, or start without --restore-from and run kvstash-cli "
           "restore, which can keep them elsewhere"
-        : "name a new file with --keep, or use --no-keep";
+        : o->to ? "name another directory with --dir, or use --no-keep"
+                : "name a new file with --keep, or use --no-keep";
     if (access(path, F_OK) == 0)
         return restore_servers_fail(s, "%s exists: %s", path, remedy);
     if (snapshot_main(o, 1, &path) != EXIT_SUCCESS)

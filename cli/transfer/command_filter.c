@@ -16,6 +16,7 @@ enum { AT_NAME, AT_ARITY, AT_FLAGS, AT_FIRST, AT_LAST, AT_STEP, AT_END }; /* of 
 struct command_place {
     const char *name;
     int64_t first, last, step; /* first 0: to be asked for */
+    bool has_keys;
 };
 
 static int
@@ -51,6 +52,7 @@ load(struct command_filter *cf, const struct link_address *address)
         struct command_place *p = &cf->place[cf->places++];
         *p = (struct command_place){ .name = c->child[AT_NAME].text, .last = c->child[AT_LAST].integer, .step = c->child[AT_STEP].integer };
         p->first = is_fixed(&c->child[AT_FLAGS]) && p->step > 0 ? c->child[AT_FIRST].integer : 0;
+        p->has_keys = p->first > 0 || !is_fixed(&c->child[AT_FLAGS]);
     }
     if (cf->places == 0) {
         snprintf(cf->link.error, sizeof cf->link.error, "cannot find the keys in the append-only file's commands: the server did not answer COMMAND");
@@ -120,6 +122,13 @@ command_filter_each_key(struct command_filter *cf, const struct link_address *ad
         return false;
     }
     return true;
+}
+
+bool
+command_filter_knows_keys(const struct command_filter *cf, const struct item *item)
+{
+    const struct command_place *p = cf->ready ? find(cf, &item->argv[0]) : NULL;
+    return p != NULL && p->has_keys;
 }
 
 struct tally {

@@ -34,6 +34,8 @@ enum command_filter_result command_filter_match(struct command_filter *cf, const
 typedef void command_key_fn(void *arg, struct resp_arg key);
 bool command_filter_each_key(struct command_filter *cf, const struct link_address *address, const struct item *item, command_key_fn *fn,
                              void *arg);
+/* Does the table that an earlier call has loaded say that this command has keys? It asks nobody. */
+bool command_filter_knows_keys(const struct command_filter *cf, const struct item *item);
 void command_filter_close(struct command_filter *cf);
 
 #endif

@@ -57,23 +57,40 @@ full_copy_await(struct link *link, struct full_copy *copy)
         sscanf(line, "+FULLRESYNC %40s %" SCNu64, copy->id, &copy->offset) == 2);
     copy->resumes = sscanf(line, "+CONTINUE %40s", copy->id) == 1;
     return copy->resumes || sscanf(line, "$%" SCNu64, &copy->bytes) == 1 ||
+        sscanf(line, "$EOF:%40s", copy->mark) == 1 ||
         fail(link, "the server sent no snapshot", line + (line[0] == '-'));
 }
 
+/* How many of the pending bytes belong to the copy? The last ones may begin its mark. */
+static size_t
+next_part(const struct full_copy *copy, const struct buf *in, uint64_t done, bool *is_last)
+{
+    const size_t pending = buf_pending(in), mark_len = strlen(copy->mark);
+    if (mark_len == 0) {
+        *is_last = pending >= copy->bytes - done;
+        return *is_last ? (size_t)(copy->bytes - done) : pending;
+    }
+    const char *mark = pending > 0 ? memmem(buf_head(in), pending, copy->mark, mark_len) : NULL;
+    *is_last = mark != NULL;
+    return mark ? (size_t)(mark - buf_head(in)) : pending > mark_len ? pending - mark_len : 0;
+}
+
 bool
-full_copy_receive(struct link *link, uint64_t bytes, int fd, struct progress *progress)
+full_copy_receive(
+    struct link *link, const struct full_copy *copy, int fd, struct progress *progress)
 {
     struct buf *in = &link->in;
-    for (uint64_t done = 0; done < bytes;) {
-        if (buf_pending(in) == 0 && !receive(link))
-            return false;
-        size_t n = buf_pending(in) < bytes - done ? buf_pending(in) : (size_t)(bytes - done);
-        if (!fd_write_all(fd, buf_head(in), n))
+    bool is_last = false;
+    for (uint64_t done = 0; !is_last;) {
+        const size_t n = next_part(copy, in, done, &is_last);
+        if (n > 0 && !fd_write_all(fd, buf_head(in), n))
             return fail(link, "its snapshot cannot be stored", strerror(errno));
-        buf_consume(in, n);
+        buf_consume(in, n + (is_last ? strlen(copy->mark) : 0));
         done += n;
         if (progress)
             progress_at(progress, done, NULL);
+        if (!is_last && !receive(link))
+            return false;
     }
     return true;
 }

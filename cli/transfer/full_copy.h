@@ -4,10 +4,11 @@
  *     +FULLRESYNC id n      after PSYNC
  *     +CONTINUE id          instead, if the stream resumes: no snapshot follows
  *     $length               then so many bytes of RDB
+ *     $EOF:mark             instead, after `capa eof`: then the RDB, and the mark again
  *
- * The server sends empty lines while it writes the snapshot. The client must not have announced
- * `capa eof`, because only a copy with a length is read. Process: kvstash-cli. Fails: a sentence in
- * link->error.
+ * The server sends empty lines while it writes the snapshot.
+ *
+ * Process: kvstash-cli. Fails: a sentence in link->error.
  */
 #ifndef KVSTASH_CLI_FULL_COPY_H
 #define KVSTASH_CLI_FULL_COPY_H
@@ -19,12 +20,14 @@ struct full_copy {
     bool resumes;    /* the reply was +CONTINUE, so only `id` is set */
     char id[41];     /* of the replication stream; "" after SYNC */
     uint64_t offset; /* the copy's place in that stream */
-    uint64_t bytes;
+    uint64_t bytes;  /* 0 with a mark */
+    char mark[41];   /* that ends the copy; "": it has a length */
 };
 
 /* Waits until the copy begins, or the stream resumes. */
 bool full_copy_await(struct link *link, struct full_copy *copy);
 /* Writes the copy to `fd`. What follows it stays in link->in. `progress` may be NULL. */
-bool full_copy_receive(struct link *link, uint64_t bytes, int fd, struct progress *progress);
+bool full_copy_receive(
+    struct link *link, const struct full_copy *copy, int fd, struct progress *progress);
 
 #endif

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "lib/base/crc.h"
+#include "lib/format/reserved.h"
 
 #define REASON_MAX 224
 
@@ -118,6 +119,9 @@ enum library_verdict
 library_set_add(struct library_set *set, const struct primaries *p, unsigned primary,
     const char *code, size_t len)
 {
+    /* Each primary has its own record of a move, and none of them is true for the whole cluster. */
+    if (reserved_of_code(code, len) == RESERVED_MOVE)
+        return LIBRARY_KNOWN;
     const char *end = memchr(code, '\n', len);
     char *line = strndup(code, end ? (size_t)(end - code) : len);
     const char *name = line ? cut_name(line) : "";

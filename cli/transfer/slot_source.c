@@ -69,7 +69,9 @@ ask(struct slot_source *s, const struct slot_source_wish *wish)
 {
     struct buf out = {0};
     char from[24] = "-1";
+    /* Without `eof` Redis writes the snapshot into its dump.rdb, even if it is to keep no files. */
     if (!configure(s, "capa", import_text("psync2")) ||
+        (!wish->slots && !configure(s, "capa", import_text("eof"))) ||
         (wish->is_valkey && !configure(s, "version", import_text(VALKEY_VERSION))) ||
         !(wish->slots ? name_slots(s, wish->slots)
                       : configure(s, "capa", import_text("kvstash-reader"))))
@@ -97,7 +99,7 @@ receive_copy(struct slot_source *s, const struct slot_source_wish *wish, int fil
     if (copy.resumes != (wish->id != NULL))
         return fail(s, copy.resumes ? "it sent no snapshot" : "its backlog lacks the next writes");
     progress_begin(&progress, "snapshot", PROGRESS_BYTES, 0, copy.bytes, !wish->shows_progress);
-    const bool ok = full_copy_receive(&s->link, copy.bytes, file, &progress);
+    const bool ok = full_copy_receive(&s->link, &copy, file, &progress);
     progress_end(&progress);
     return ok || lost(s);
 }
@@ -114,7 +116,8 @@ acknowledge(struct slot_source *s)
         return true;
     s->acked_ns = clock_ns();
     buf_init(&out);
-    int n = snprintf(digits, sizeof digits, "%" PRIu64, atomic_load(&s->offset));
+    int n = snprintf(
+        digits, sizeof digits, "%" PRIu64, s->confirms_nothing ? 0 : atomic_load(&s->offset));
     link_request(&out, 3,
         (struct resp_arg[]){{.data = "REPLCONF", .len = 8}, {.data = "ACK", .len = 3},
             {.data = digits, .len = (size_t)n}});
@@ -181,7 +184,10 @@ slot_source_open(struct slot_source *s, const struct link_address *node,
     const struct slot_source_wish *wish, int copy, int changes)
 {
     pthread_condattr_t clock;
-    *s = (struct slot_source){.acked_ns = clock_ns(), .file = changes};
+    /* Redis begins its stream at the first acknowledgement, so that is due at once. */
+    *s = (struct slot_source){.acked_ns = clock_ns() - ACK_NS,
+        .confirms_nothing = wish->confirms_nothing,
+        .file = changes};
     buf_init(&s->in);
     resp_parser_init(&s->parser);
     pthread_mutex_init(&s->lock, NULL);
@@ -230,7 +236,11 @@ await(struct slot_source *s, int wait_ms, int *why)
 static bool
 explain(struct slot_source *s, int why)
 {
-    return why > 0 ? fail(s, strerror(why)) : lost(s);
+    char text[160];
+    if (why <= 0)
+        return lost(s);
+    snprintf(text, sizeof text, "this tool's directory cannot take its stream: %s", strerror(why));
+    return fail(s, text);
 }
 
 bool

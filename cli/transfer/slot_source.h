@@ -27,6 +27,9 @@ struct slot_source_wish {
     const char *id;  /* not NULL: no copy, but the stream with this ID */
     uint64_t offset; /* after so many bytes */
     bool is_valkey;  /* the server is, so it must hear that its own format is read */
+    /* It acknowledges the offset 0. Otherwise Redis and Valkey would count it for WAIT, and FAILOVER
+     * could choose it. */
+    bool confirms_nothing;
     bool shows_progress;
 };
 
@@ -44,6 +47,7 @@ struct slot_source {
     /* ---- the thread's, while it runs ---- */
     struct link link;
     int64_t acked_ns;
+    bool confirms_nothing;
     int file;
 
     /* ---- of both ---- */

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <libgen.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -19,6 +20,7 @@
 #include "cli/transfer/full_copy.h"
 #include "cli/interrupt.h"
 #include "cli/transfer/library_set.h"
+#include "cli/nameless.h"
 #include "cli/out_file.h"
 #include "cli/plain.h"
 #include "cli/transfer/primaries.h"
@@ -32,6 +34,7 @@
 
 struct snapshot {
     bool quiet;
+    bool spares_disk; /* for a move: Redis must not leave the former data in its dump.rdb */
     struct out_file out;
     struct primaries *primaries;
     struct file_map *parts; /* the snapshot of each primary */
@@ -53,11 +56,13 @@ fail(struct snapshot *s, const char *format, ...)
 /* With rdb-only the server does not count this client as a replica, and sends no stream.
  * redis-server refuses a SYNC that comes before it has sent the reply to REPLCONF. */
 static bool
-ask_for_copy(struct link *link)
+ask_for_copy(struct link *link, bool spares_disk)
 {
-    static const char replconf[] = "*3\r\n$8\r\nREPLCONF\r\n$8\r\nrdb-only\r\n$1\r\n1\r\n";
+    const char *replconf = spares_disk
+        ? "*5\r\n$8\r\nREPLCONF\r\n$8\r\nrdb-only\r\n$1\r\n1\r\n$4\r\ncapa\r\n$3\r\neof\r\n"
+        : "*3\r\n$8\r\nREPLCONF\r\n$8\r\nrdb-only\r\n$1\r\n1\r\n";
     static const char sync[] = "*1\r\n$4\r\nSYNC\r\n";
-    return link_send_bytes(link, replconf, sizeof replconf - 1) && link_receive(link) &&
+    return link_send_bytes(link, replconf, strlen(replconf)) && link_receive(link) &&
         link_send_bytes(link, sync, sizeof sync - 1);
 }
 
@@ -67,10 +72,11 @@ download(struct snapshot *s, const struct link_address *address, int fd)
     struct link link;
     struct progress progress;
     struct full_copy copy;
-    bool ok = link_open(&link, address) && ask_for_copy(&link) && full_copy_await(&link, &copy);
+    bool ok = link_open(&link, address) && ask_for_copy(&link, s->spares_disk) &&
+        full_copy_await(&link, &copy);
     if (ok) {
         progress_begin(&progress, "snapshot", PROGRESS_BYTES, 0, copy.bytes, s->quiet);
-        ok = full_copy_receive(&link, copy.bytes, fd, &progress);
+        ok = full_copy_receive(&link, &copy, fd, &progress);
         progress_end(&progress);
     }
     if (!ok)
@@ -86,15 +92,15 @@ static bool
 download_part(struct snapshot *s, unsigned primary)
 {
     const struct link_address address = primaries_address(s->primaries, primary);
-    char path[PATH_MAX];
-    snprintf(path, sizeof path, "%s.XXXXXX", s->out.aside ? s->out.aside : "kvstash-snapshot");
-    int fd = mkostemp(path, O_CLOEXEC);
-    if (fd < 0)
-        return fail(s, "%s cannot be created: %s", path, strerror(errno));
-    unlink(path);
-    snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
-    bool ok = download(s, &address, fd) && file_map_open(&s->parts[primary], path, s->error);
-    close(fd);
+    char beside[PATH_MAX];
+    struct nameless part;
+    snprintf(beside, sizeof beside, "%s", s->out.aside ? s->out.aside : "");
+    const char *directory = dirname(beside);
+    if (!nameless_create_in(&part, directory))
+        return fail(s, "a temporary file cannot be created in %s: %s", directory, strerror(errno));
+    bool ok = download(s, &address, part.fd) &&
+        file_map_open(&s->parts[primary], part.path, s->error);
+    nameless_drop(&part);
     return ok;
 }
 
@@ -277,7 +283,7 @@ int
 snapshot_main(const struct tool_options *o, int count, char **paths)
 {
     struct link_address address = cli_address(&o->at);
-    struct snapshot s = {.quiet = o->quiet};
+    struct snapshot s = {.quiet = o->quiet, .spares_disk = o->to != NULL};
     (void)count;
     address.silence_ms = SILENCE_MS;
     if (o->database != 0)

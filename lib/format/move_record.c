@@ -13,6 +13,7 @@
 static const char *const state_names[] = {[MOVE_COPYING] = "copying",
     [MOVE_FOLLOWING] = "following",
     [MOVE_SWITCHING] = "switching",
+    [MOVE_SWITCHED] = "switched",
     [MOVE_FENCED] = "fenced"};
 
 void

@@ -25,6 +25,7 @@ enum move_state {
     MOVE_COPYING,   /* a target whose data are incomplete */
     MOVE_FOLLOWING, /* a target with a whole copy */
     MOVE_SWITCHING, /* a target that has all writes of a fenced source */
+    MOVE_SWITCHED,  /* a former target, which accepts writes */
     MOVE_FENCED,    /* a source that has handed its writes over */
 };
 

@@ -85,8 +85,11 @@ static uint64_t
 time_of_record(const char *code, size_t len)
 {
     struct move_record record;
-    const bool has_time = move_record_read(&record, code, len) && record.time_ms > 0;
-    return has_time ? (uint64_t)record.time_ms : MOVING_NO_TIME;
+    if (!move_record_read(&record, code, len))
+        return MOVING_NO_TIME;
+    if (record.state == MOVE_SWITCHED)
+        return MOVING_OVER;
+    return record.time_ms > MOVING_NO_TIME ? (uint64_t)record.time_ms : MOVING_NO_TIME;
 }
 
 /* The library of this name was stored with this code, or deleted (NULL). */

@@ -1,5 +1,6 @@
-/* moving.h - tells whether the data have a record of `kvstash-cli move` (move_record.h). Then only
- * that tool writes, and the server neither expires nor evicts keys, as on a replica.
+/* moving.h - tells whether the data have a record of `kvstash-cli move` (move_record.h) other than
+ * `switched`. Then only that tool writes, and the server neither expires nor evicts keys, as on a
+ * replica.
  *
  * The record goes wherever the data go: to replicas, to files, and to the next primary.
  * command/cmd_move.h has the commands. The state lies in the struct of a restore (restoring.h).
@@ -13,7 +14,8 @@
 
 #define MOVING_TEXT                                                                                \
     "READONLY kvstash-cli move is copying to this server, or has moved its writes to another one"
-#define MOVING_NO_TIME 1u /* in move_ms: the record has no time */
+#define MOVING_OVER 1u    /* in move_ms: the record is `switched`, and has no effect here */
+#define MOVING_NO_TIME 2u /* in move_ms: the record has no time */
 
 static inline uint64_t
 moving_time_ms(const struct control_sh *c)
@@ -24,7 +26,7 @@ moving_time_ms(const struct control_sh *c)
 static inline bool
 moving_is_on(const struct control_sh *c)
 {
-    return __builtin_expect(moving_time_ms(c) != 0, 0);
+    return __builtin_expect(moving_time_ms(c) > MOVING_OVER, 0);
 }
 
 /* Is this client the tool, or a connection of the restore that the tool has begun? */

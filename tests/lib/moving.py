@@ -6,8 +6,11 @@ with each transaction: so a lost, doubled or torn one shows in its counter, its 
 import contextlib
 import os
 import random
+import select
 import shutil
 import signal
+import socket
+import socketserver
 import subprocess
 import tempfile
 import threading
@@ -352,6 +355,31 @@ class Tool:
         return sorted(os.path.join(self.dir, n) for n in os.listdir(self.dir) if ".kept-" in n)
 
 
+class Relay(socketserver.ThreadingTCPServer):
+    """Stands for a side of one server. It calls `act` before it first passes these bytes on."""
+
+    daemon_threads = True
+
+    def __init__(self, side, request, act):
+        super().__init__(("127.0.0.1", 0), socketserver.BaseRequestHandler)
+        self.port, self.request, self.acts = side.servers[0].port, request, [act]
+        self.at = "%s:%d" % self.server_address
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def __exit__(self, *_):
+        self.shutdown()
+        self.server_close()
+
+    def finish_request(self, request, client_address):
+        with socket.create_connection(("127.0.0.1", self.port)) as server:
+            other = {request: server, server: request}
+            with contextlib.suppress(ConnectionError):
+                while part := (ready := select.select(list(other), [], [])[0][0]).recv(1 << 16):
+                    if self.request in part and self.acts:
+                        self.acts.pop()()
+                    other[ready].sendall(part)
+
+
 def run(source, target, *options, status=0, says="", env=None):
     """Runs the tool to its end, and returns its output."""
     with Tool(source, target, *options, env=env) as tool:
@@ -378,6 +406,24 @@ def expect_equal(source, target):
         return keys
 
     harness.wait_for("equal contents", lambda: not differences(), 60)
+
+
+def expect_service(line, variables, source, target, folder):
+    """Runs the command line of a service between two servers, which get the passwords of its
+    variables. It follows, and ends with 0 at SIGTERM."""
+    with source.servers[0].connect() as old, target.servers[0].connect() as new:
+        for c, name in (old, "KVSTASHCLI_FROM_AUTH"), (new, "KVSTASHCLI_TO_AUTH"):
+            assert c.command("CONFIG", "SET", "requirepass", variables[name]) == "OK"
+        with subprocess.Popen(line, env={**os.environ, **variables}, cwd=folder) as tool:
+            try:
+                for n in b"1", b"2":
+                    assert old.command("SET", "n", n) == "OK"
+                    harness.wait_for("the write", lambda n=n: new.command("GET", "n") == n)
+            finally:
+                tool.terminate()
+        assert tool.returncode == 0
+        for c in old, new:
+            assert c.command("CONFIG", "SET", "requirepass", "") == "OK"
 
 
 # ---- sides --------------------------------------------------------------------------------------
@@ -505,7 +551,11 @@ def await_owner(side, slot, new):
         ranges = node.command("CLUSTER", "SLOTS")
         return any(r[0] <= slot <= r[1] and r[2][1] == new.port for r in ranges)
 
-    harness.wait_for("the new owner", lambda: all(map(knows, side.primaries())))
+    try:
+        harness.wait_for("the new owner", lambda: all(map(knows, side.primaries())))
+    except AssertionError:
+        print("its slot moves:", new.command("CLUSTER", "MIGRATION", "STATUS", "ALL"), flush=True)
+        raise
 
 
 def move_slots_at_once(side, first, last, new):

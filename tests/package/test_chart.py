@@ -15,6 +15,7 @@ import textwrap
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../lib"))
 import harness  # noqa: E402
+import moving  # noqa: E402
 
 CHART = os.path.join(harness.TOP, "packaging", "helm")
 PLAIN = "auth.password=secret"
@@ -160,9 +161,22 @@ def a_second_site_runs_the_tool():
     assert all(line in pod for line in CONFINED) and not re.search(FORBIDDEN, pod)
     arguments = re.findall(r'^ +- "?(--[^"\n]*)', pod, re.M)
     assert arguments[:2] == ["--from=a:6379", "--to=release-name-kvstash:6379"], arguments
-    cli = os.path.join(os.path.dirname(harness.KVSTASH), "kvstash-cli")
-    run(cli, "move", *arguments, "--help")
+    run(moving.CLI, "move", *arguments, "--help")
     assert "options" in helm("template", values.replace("--from-tls", "--replace"), ok=False)
+
+
+def a_second_site_follows(folder):
+    """Runs the pod's command line and variables, with servers in the place of the two sites."""
+    values = PLAIN + r",secondSite.from=down:6379\,up:6379,secondSite.existingSecret=first"
+    values += ",secondSite.existingClaim=move"
+    pod = helm("template", values, "--show-only", "templates/second-site.yaml")
+    assert "command: [kvstash-cli, move]" in pod
+    with moving.single() as first, moving.single() as second:
+        line = " ".join(re.findall(r'^ +- "?(--[^"\n]*)', pod, re.M)).replace("/work", folder)
+        line = line.replace("down:6379", "127.0.0.1:%d" % harness.silent_port())
+        line = line.replace("up:6379", first.at).replace("release-name-kvstash:6379", second.at)
+        passwords = {name: name.lower() for name in re.findall(r"name: (KVSTASHCLI_\w+)", pod)}
+        moving.expect_service([moving.CLI, "move", *line.split()], passwords, first, second, folder)
 
 
 def only_a_whole_backup_is_uploaded(folder):
@@ -249,6 +263,7 @@ def main():
         harness.case(it_can_be_a_dependency, folder + "/parent")
         harness.case(an_upgrade_stops_one_pod_at_a_time, folder + "/copy")
         harness.case(only_a_whole_backup_is_uploaded, folder)
+        harness.case(a_second_site_follows, folder)
     harness.case(a_second_site_runs_the_tool)
     harness.case(openshift_can_choose_the_ids)
     harness.case(null_removes_a_setting)

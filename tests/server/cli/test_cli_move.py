@@ -2,6 +2,7 @@
 """kvstash-cli move between groups, clusters and other products, under writers that check."""
 import contextlib
 import os
+import pathlib
 import re
 import subprocess
 import sys
@@ -113,6 +114,21 @@ def server_and_cluster():
         assert sorted(source.command("FT._LIST")) in (["i", "j"], [b"i", b"j"])
 
 
+def a_cluster_that_follows_is_kept():
+    """Its shards' records differ: only one of them gets the last write before a flush."""
+    with moving.single() as old, moving.kvstash_cluster(3) as new, Tool(old, new) as tool:
+        tool.says("following: ")
+        tool.kill()
+        with old.servers[0].connect() as c:
+            assert c.pipeline([("SET", "a", 1), ("FLUSHALL",), ("SET", "b", 1)]) == ["OK"] * 3
+        tool.start()
+        tool.says("copying again: the source has run FLUSHALL")
+        tool.says("following: ")
+        moving.expect_equal(old, new)
+        (kept,) = tool.kept()
+        assert b"kvstash_move" not in pathlib.Path(kept).read_bytes()
+
+
 def slots_move_at_the_source(old):
     """A reader of the target never misses a key that moves."""
     with moving.single() as new:
@@ -151,6 +167,36 @@ def slots_move_in_redis():
 def slots_move_in_kvstash():
     with moving.kvstash_cluster(3) as old:
         slots_move_at_the_source(old)
+
+
+def a_rule_outlasts_the_move_of_its_slot():
+    """DUMP leaves out the rules of a time series, and no stream names their destinations."""
+    with moving.kvstash_cluster(3) as old, moving.single() as new:
+        target, slot = new.servers[0], cluster.slot_of("r")
+        for key in "{r}samples", "{r}sums":
+            assert old.ask("TS.CREATE", key) == "OK"
+        assert old.ask("TS.CREATERULE", "{r}samples", "{r}sums", "AGGREGATION", "sum", 2) == "OK"
+        owner = moving.owner_of(old, slot)
+        other = next(n for n in old.servers if n is not owner)
+
+        def add_samples(first):
+            for time_ms in range(first, first + 10):
+                assert owner.command("TS.ADD", "{r}samples", time_ms, 1) == time_ms
+
+        with Tool(old, new) as tool:
+            tool.says("following: ")
+            assert other.ask("CLUSTER", "SETSLOT", slot, "IMPORTING", owner.id()) == "OK"
+            assert owner.ask("CLUSTER", "SETSLOT", slot, "MIGRATING", other.id()) == "OK"
+            add_samples(0)
+            harness.wait_for("samples", lambda: target.command("TS.GET", "{r}samples")[:1] == [9])
+            for node in other, owner:
+                assert node.ask("CLUSTER", "SETSLOT", slot, "STABLE") == "OK"
+            add_samples(10)
+            tool.says("copying again: time series with rules have moved")
+            tool.says("following: ")
+        moving.run(old, new, "--switch", says="none differs")
+        assert target.command("TS.ADD", "{r}samples", 100, 1) == 100
+        assert len(target.command("TS.RANGE", "{r}sums", "-", "+")) == 10
 
 
 def a_shard_comes_and_goes():
@@ -204,7 +250,8 @@ def tls_and_logins():
         options = ["--from-user", "reader", "--to-user", "writer", "--to-tls", "--switch"]
         for flag, name in ("cacert", "ca.crt"), ("cert", "client.crt"), ("key", "client.key"):
             options += ["--" + flag, servers.ca.path(name)]
-        assert "secret" not in moving.run(old, new, *options, env=login, says="none differs")
+        said = moving.run(old, new, *options, env=login, says="none differs")
+        assert "secret" not in said and "lacks the user 'reader'" in said, said
         moving.expect_equal(old, new)
 
 
@@ -217,8 +264,10 @@ def main():
         redis_cluster_and_cluster,
         valkey_cluster_and_server,
         server_and_cluster,
+        a_cluster_that_follows_is_kept,
         slots_move_in_redis,
         slots_move_in_kvstash,
+        a_rule_outlasts_the_move_of_its_slot,
         a_shard_comes_and_goes,
         tls_and_logins,
     ):

@@ -163,7 +163,8 @@ def has_record(side, state):
         codes = side.on_each("FUNCTION", "LIST", "LIBRARYNAME", "kvstash_move", "WITHCODE")
     else:
         codes = side.on_each("KVSTASH", "MOVE", "GET")
-    return (any if state == "" else all)("-- " + state in repr(code) for code in codes)
+    has = ["-- " + state in repr(code) and "-- switched" not in repr(code) for code in codes]
+    return any(has) if state == "" else all(has)
 
 
 def play(make_old, make_new):

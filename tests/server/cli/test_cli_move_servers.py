@@ -82,7 +82,42 @@ def target_serves_only_reads():
         moving.run(None, new, "--switch", "--force", says="has all writes of the source up to")
         assert target.command("SET", "a", 1) == "OK"
         assert float(target.info()["move_lag_seconds"]) == 0
-        moving.run(old, new, status=1, says="or it has been switched")
+        moving.run(old, new, status=1, says="has been switched")
+
+
+def a_switched_target_stays_so(is_forced):
+    """Also without keys, after a restart from its file, and after a switch onwards has failed."""
+    with single(REDIS) as old, single() as new, single() as third:
+        source, target = old.servers[0], new.servers[0]
+        with Tool(old, new) as tool:
+            tool.says("following: ")
+            moving.run(*((None, new, "--force") if is_forced else (old, new)), "--switch")
+            tool.ends(1)
+        assert source.command("CONFIG", "SET", "min-replicas-to-write", 0) == "OK"  # as a restart
+        assert source.command("SET", "late", 1) == "OK"
+        with a_slow_key(target):
+            options = "--switch", "--max-pause", 1
+            moving.run(new, third, *options, status=1, says="The source goes on")
+        for words in ("FLUSHALL",), ("FUNCTION", "FLUSH"), ("SAVE",):
+            assert target.command(*words) == "OK"
+        restart_from_files(new)
+        moving.run(old, new, status=1, says="has been switched")
+        assert target.command("DBSIZE") == 0 and target.command("FUNCTION", "LIST") == []
+        assert target.info()["move_read_only"] == "0"
+        moving.run(old, new, "--switch", "--replace", says="none differs")
+
+
+def a_slow_key(server):
+    """It is always among the last writes, and takes milliseconds to compare."""
+    assert server.command("SET", "hot", os.urandom(8 << 20)) == "OK"
+    return harness.Beside(server, lambda c, _: c.command("APPEND", "hot", "x"))
+
+
+def restart_from_files(side):
+    side.servers[0].kill_everything()
+    os.unlink(side.servers[0].region)
+    side.servers[0].start()
+    side.at = "127.0.0.1:%d" % side.servers[0].port
 
 
 def commands_of_all_kinds():
@@ -163,6 +198,265 @@ def copies_again_and_keeps():
             assert len(tool.kept()) == 3
 
 
+def flushes_leave_half_of_the_keys():
+    """A script flushes one database after another."""
+    with single() as old, single() as new, Tool(old, new) as tool:
+        source, target = old.servers[0], new.servers[0]
+        with source.connect() as c:
+            for db in range(8):
+                assert c.pipeline([("SELECT", db), ("SET", "a", 1)]) == ["OK", "OK"]
+            tool.says("following: ")
+            harness.wait_for("all keys", lambda: len(target.info("keyspace")) == 8)
+            c.pipeline([words for db in range(7) for words in (("SELECT", db), ("FLUSHDB",))])
+        tool.ends(1, "the source has only 1 keys")
+        assert len(target.info("keyspace")) == 4
+
+
+def early_writes_to_the_target_are_not_deleted(program):
+    """They come after the tool has found the target empty."""
+    with single(REDIS, "--repl-diskless-sync-delay", 600) as old, single(program) as new:
+        source, target = old.servers[0], new.servers[0]
+        with Tool(old, new) as tool:
+            tool.says("copying ")
+            assert target.command("SET", "early", 1) == "OK"
+            assert source.command("CONFIG", "SET", "repl-diskless-sync-delay", 0) == "OK"
+            tool.ends(1, "has got 1 keys meanwhile")
+        has(target, "INCR", "early", value=2)
+
+
+def two_primaries_are_no_side():
+    """As unrelated servers are, or a group whose former primary has just restarted."""
+    with single(REDIS) as first, single(REDIS) as second, single() as other:
+        one, two = first.servers[0], second.servers[0]
+        both = moving.Side([one, two], names_all=True)
+        for ends in (both, other), (other, both):
+            moving.run(*ends, status=3, says="lead to two primaries")
+        assert two.command("REPLICAOF", "127.0.0.1", one.port) == "OK"
+        harness.wait_for("a link", lambda: two.info()["master_link_status"] == "up")
+        with Tool(both, other) as tool:
+            tool.says("following: ")
+            tool.kill()
+            assert two.command("REPLICAOF", "NO", "ONE") == "OK"
+            tool.start("--switch")
+            tool.says("lead to two primaries")
+            assert one.command("SET", "a", 1) == "OK"
+            assert two.command("REPLICAOF", "127.0.0.1", one.port) == "OK"
+            tool.ends(0, "none differs")
+
+
+def the_old_side_keeps_nobody_waiting(program):
+    """Neither blocked clients, nor the tool of a second site, whose copy would seem current."""
+    with single(program) as old, single() as new, single() as site, Tool(old, site) as tool:
+        source = old.servers[0]
+        tool.says("following: ")
+        with source.connect() as worker:
+            worker.send_raw(harness.encode("BRPOP", "jobs", 0))
+            harness.wait_for("it waits", lambda: source.info()["blocked_clients"] == "1")
+            moving.run(old, new, "--switch")
+            assert worker.read().text.startswith("UNBLOCKED")
+        tool.ends(1, "already moved the writes away")
+
+
+def an_incomplete_copy_does_not_look_current():
+    with single() as old, single() as new:
+        target = new.servers[0]
+        with moving.Relay(new, b"CLEAR", lambda: tool.process.kill()) as relay:
+            with Tool(old, relay) as tool:
+                tool.process.wait(harness.WAIT_S)
+        assert float(target.info()["move_lag_seconds"]) > 0
+        moving.run(None, new, "--switch", "--force", status=1, says="copy is incomplete")
+        said = moving.run(None, new, "--switch", "--force", "--replace", says="no whole copy")
+        assert "answers LOADING" in said and "accepts writes" not in said, said
+
+
+def a_kill_or_hangup_leaves_no_hidden_fence():
+    """Each comes when the tool has fenced a replica, and waits for a second one."""
+    with single(REDIS) as old, single(REDIS) as first, single(REDIS) as second, single() as new:
+        replica, silent = first.servers[0], second.servers[0]
+        for server in replica, silent:
+            assert server.command("REPLICAOF", "127.0.0.1", old.servers[0].port) == "OK"
+            harness.wait_for("a link", lambda s=server: s.info()["master_link_status"] == "up")
+
+        def is_fenced():
+            return replica.command("CONFIG", "GET", "min-replicas-to-write")[1] != b"0"
+
+        with Tool(old, new) as tool:
+            tool.says("following: ")
+            tool.kill()
+            harness.suspend(silent.process.pid)
+            tool.start("--switch")
+            harness.wait_for("a fence", is_fenced)
+            tool.kill()
+            silent.process.send_signal(signal.SIGCONT)
+            moving.run(None, old, "--switch", "--force")
+            assert not is_fenced(), "after a failover it would refuse writes"
+            harness.suspend(silent.process.pid)
+            tool.start("--switch")
+            harness.wait_for("a fence", is_fenced)
+            tool.process.send_signal(signal.SIGHUP)
+            silent.process.send_signal(signal.SIGCONT)
+            tool.ends(0, "none differs")
+
+
+def a_switch_is_saved(program):
+    """The sides have only snapshots, and no save point is due."""
+    options = "--save", "3600 1", "--appendonly", "no"
+    with single(None, *options) as old, single(program, *options) as new:
+        assert old.servers[0].command("INCR", "n") == 1
+        assert "warning" not in moving.run(old, new, "--switch")
+        for server in old.servers + new.servers:
+            unsaved = "rdb_changes_since_last_save"
+            harness.wait_for("a save", lambda s=server, f=unsaved: s.info()[f] == "0", 60)
+        restart_from_files(old)
+        assert moving.is_error(old.servers[0].command("INCR", "n"))
+
+
+def a_silent_target_leaves_no_fence(program):
+    """The target stops answering just when the tool pauses the source."""
+    with single(program) as old, single() as new:
+        source, target = old.servers[0], new.servers[0]
+
+        def silence():
+            assert target.command("CLIENT", "PAUSE", 600000, "WRITE") == "OK"
+
+        with moving.Relay(old, b"PAUSE\r\n$3\r\n500\r\n", silence) as relay:
+            options = "--switch", "--max-pause", 500
+            moving.run(relay, new, *options, status=1, says="--max-pause. The source goes on")
+        assert source.command("SET", "a", 1) == target.command("CLIENT", "UNPAUSE") == "OK"
+
+
+def an_emptied_target_is_not_called_switched():
+    """It loses its record and its data just when the tool has decided."""
+    with single() as old, single() as new:
+        assert old.servers[0].command("SET", "a", 1) == "OK"
+
+        def empty():
+            with new.servers[0].connect() as c:
+                steps = ("KVSTASH", "MOVE", "BEGIN"), ("FLUSHALL",), ("KVSTASH", "MOVE-RECORD", "")
+                assert c.pipeline(steps) == ["OK"] * 3
+
+        with moving.Relay(new, b"-- switching", empty) as relay:
+            said = moving.run(old, relay, "--switch", status=1, says="the source refuses writes")
+        assert "switched: " not in said, said
+
+
+def redis_gets_no_file():
+    """It is to keep none, and a later start would load the keys of that moment."""
+    with single(REDIS) as old, single(REDIS) as new:
+        for server in old.servers + new.servers:
+            assert server.command("SET", "large", os.urandom(1 << 20)) == "OK"
+        with Tool(old, new, "--replace", "--switch") as tool:
+            tool.ends(0, "none differs")
+            subprocess.check_output([moving.CLI, "check", "-q", *tool.kept()])
+        assert not any(os.path.exists(s.dir + "/dump.rdb") for s in old.servers + new.servers)
+
+
+def a_full_target_is_not_switched():
+    """The source has grown since the copy."""
+    with single() as old, single(None, "--maxmemory", "15mb") as new, Tool(old, new) as tool:
+        tool.says("following: ")
+        for n in range(20):
+            assert old.servers[0].command("SET", n, os.urandom(1 << 20)) == "OK"
+        moving.run(old, new, "--switch", status=1, says="is above maxmemory")
+        assert old.servers[0].command("SET", "a", 1) == "OK"
+        moving.run(None, new, "--switch", "--force", says="is above maxmemory")
+
+
+def an_emptied_source_is_noticed(flush):
+    """Its clients make the same keys again at once. FLUSHALL has another name on both sides."""
+    renamed = "--rename-command", "FLUSHALL", "WIPE"
+    with single(REDIS, *renamed) as old, single(REDIS, *renamed) as new, Tool(old, new) as tool:
+        source, target = old.servers[0], new.servers[0]
+        tool.says("following: ")
+        assert source.command("RPUSH", "jobs", *(os.urandom(100) for _ in range(2000))) == 2000
+        has(target, "LLEN", "jobs", value=2000)
+        with source.connect() as c:
+            assert c.pipeline([("MULTI",), (flush,), ("RPUSH", "jobs", 1), ("EXEC",)])[-1][1] == 1
+        tool.ends(1, "less than a tenth")
+        assert target.command("LLEN", "jobs") == 2000 and not tool.kept()
+
+
+def the_tool_is_no_replica_of_redis():
+    """FAILOVER and WAIT look for one that has acknowledged all writes."""
+    with single(REDIS) as old, single() as new, Tool(old, new) as tool:
+        tool.says("following: ")
+        with old.servers[0].connect() as c:
+            assert c.pipeline([("SET", "a", 1), ("WAIT", 1, 2500)]) == ["OK", 0]
+        has(new.servers[0], "GET", "a", value=b"1")
+
+
+def a_switch_without_its_fence_begins_again(program):
+    """The tool dies when it has decided, and the operator lets the source go on."""
+    with single(program) as old, single() as new:
+        with moving.Relay(new, b"-- switching", lambda: tool.process.kill()) as relay:
+            with Tool(old, relay, "--switch") as tool:
+                tool.process.wait(harness.WAIT_S)
+        source, target = old.servers[0], new.servers[0]
+        harness.wait_for("it", lambda: b"-- switching" in target.command("KVSTASH", "MOVE", "GET"))
+        said = moving.run(None, old, "--switch", "--force")
+        assert ("send CONFIG REWRITE" in said) == (program is not None), said
+        assert source.command("INCR", "n") == 1
+        moving.run(old, new, "--switch", says="none differs")
+        assert target.command("INCR", "n") == 2 and moving.is_error(source.command("INCR", "n"))
+
+
+def modules_are_compared():
+    """Each change of the target is found, but another form of the same contents is none."""
+    document = '{"a":[1,2.5,"%s"],"b":{"c":null,"d":true}}' % ("x" * 3000)
+    reordered = '{"b":{"d":true,"c":null},"a":[1.0,2.5,"%s"]}' % ("x" * 3000)
+    samples = [x for n in range(10500) for x in ("series", n, n / 7)]
+    values = {
+        "json": [("JSON.SET", "$", document)],
+        "series": [("TS.CREATE", "DUPLICATE_POLICY", "LAST", "LABELS", "room", 1)],
+        "vectors": [("VADD", "VALUES", 2, 1, n, n, "SETATTR", '{"n":%d}' % n) for n in range(3)],
+        "bloom": [("BF.ADD", "a")],
+        "cuckoo": [("CF.ADD", "a")],
+        "count": [("CMS.INITBYDIM", 10, 3), ("CMS.INCRBY", "a", 1)],
+        "digest": [("TDIGEST.CREATE",), ("TDIGEST.ADD", 1, 5)],
+    }
+    with single() as old, single() as new:
+        source, target = old.servers[0], new.servers[0]
+        for key, writes in values.items():
+            for name, *words in writes:
+                assert not moving.is_error(source.command(name, key, *words)), (name, words)
+        assert len(source.command("TS.MADD", *samples)) == 10500
+        with Tool(old, new) as tool:
+            tool.says("following: ")
+
+        def change_target(*commands):
+            with target.connect() as c:
+                replies = c.pipeline([("KVSTASH", "MOVE", "BEGIN"), *commands])
+                assert not any(map(moving.is_error, replies)), replies
+
+        for words in (
+            ("JSON.SET", "json", "$.b.c", "false"),
+            ("JSON.SET", "json", "$.a[1]", "2.5001"),
+            ("JSON.STRAPPEND", "json", "$.a[2]", '"y"'),
+            ("JSON.SET", "json", "$", document.replace("1,2.5", "2.5,1")),
+            ("JSON.SET", "json", "$.b", '{"d":null,"c":true}'),
+            ("TS.ADD", "series", 10400, 0),
+            ("TS.DEL", "series", 7, 7),
+            ("TS.ALTER", "series", "LABELS", "room", 2),
+            ("VREM", "vectors", 1),
+            ("VSETATTR", "vectors", 1, '{"n":2}'),
+            ("BF.ADD", "bloom", "b"),
+            ("CF.ADD", "cuckoo", "a"),
+            ("CMS.INCRBY", "count", "a", 1),
+            ("TDIGEST.ADD", "digest", 3),
+        ):
+            change_target(words)
+            differs = "1 keys differ, such as '%s'" % words[1]
+            moving.run(old, new, "--switch", status=1, says=differs)
+            change_target(("RESTORE", words[1], 0, source.command("DUMP", words[1]), "REPLACE"))
+        change_target(
+            ("JSON.SET", "json", "$", reordered),
+            ("TS.ALTER", "series", "CHUNK_SIZE", 128),
+            ("VREM", "vectors", 0),
+            ("VADD", "vectors", *values["vectors"][0][1:]),
+        )
+        assert "only by type" not in moving.run(old, new, "--switch", says="none differs")
+
+
 def difference_stops_the_switch():
     with single() as old, single(REDIS) as new:
         source, target = old.servers[0], new.servers[0]
@@ -181,9 +475,7 @@ def difference_stops_the_switch():
                 differs = "1 keys differ, such as '%s'" % words[1]
                 moving.run(old, new, "--switch", status=1, says=differs)
                 writers.go_on()
-            # A key that is always among the last writes, and takes milliseconds to compare.
-            assert source.command("SET", "hot", os.urandom(8 << 20)) == "OK"
-            with harness.Beside(source, lambda c, _: c.command("APPEND", "hot", "x")):
+            with a_slow_key(source):
                 options = "--replace", "--switch", "--max-pause", 1
                 moving.run(old, new, *options, status=1, says="--max-pause. The source goes on")
             writers.go_on()
@@ -197,10 +489,7 @@ def state_outlasts_a_restart():
         source, target = old.servers[0], new.servers[0]
 
         def restart(side):
-            side.servers[0].kill_everything()
-            os.unlink(side.servers[0].region)
-            side.servers[0].start()
-            side.at = "127.0.0.1:%d" % side.servers[0].port
+            restart_from_files(side)
             assert "READONLY kvstash-cli move" in side.servers[0].command("INCR", "n").text
 
         with Tool(old, new) as tool:
@@ -291,6 +580,10 @@ def refusals(program):
         assert target.command("SET", "precious", 1) == "OK"
         refused(old, new, "the target has keys")
         assert target.command("FLUSHALL") == "OK"
+        if not program:
+            assert target.command("FT.CREATE", "i", "SCHEMA", "t", "TEXT") == "OK"
+            refused(old, new, "has search indexes")
+            assert target.command("FT.DROPINDEX", "i") == "OK"
 
         assert source.command("ACL", "SETUSER", "app", "on", ">p", "+@all", "~*", "-psync") == "OK"
         refused(old, new, "lacks the user 'app'")
@@ -315,12 +608,14 @@ def command_lines():
         for words, text in (
             (["--to", old.at], "name the source"),
             (["--from", "nonsense", "--to", old.at], "take HOST:PORT"),
+            (["--from", "redis://:secret@" + old.at, "--to", old.at], "take HOST:PORT"),
             (["--from", old.at, "--to", old.at, "--switch", "--force"], "no --from"),
             (["--from", old.at, "--to", old.at, "--dir", server.dir + "/none"], "--dir"),
         ):
             line = [moving.CLI, "move", *words]
             done = subprocess.run(line, capture_output=True, text=True, check=False)
             assert done.returncode == 2 and text in done.stderr, done
+            assert "secret" not in done.stderr
         for key in "key", "--to":
             assert server.command("SET", key, 1) == "OK"
             line = [moving.CLI, "-p", str(server.port), "move", key, "1"]
@@ -333,10 +628,33 @@ def main():
         (redis_and_kvstash,),
         (kvstash_and_kvstash,),
         (target_serves_only_reads,),
+        (a_switched_target_stays_so, False),
+        (a_switched_target_stays_so, True),
         (commands_of_all_kinds,),
         (late_extension, None),
         (late_extension, REDIS),
         (copies_again_and_keeps,),
+        (flushes_leave_half_of_the_keys,),
+        (early_writes_to_the_target_are_not_deleted, None),
+        (early_writes_to_the_target_are_not_deleted, REDIS),
+        (two_primaries_are_no_side,),
+        (the_old_side_keeps_nobody_waiting, None),
+        (the_old_side_keeps_nobody_waiting, REDIS),
+        (an_incomplete_copy_does_not_look_current,),
+        (a_kill_or_hangup_leaves_no_hidden_fence,),
+        (a_switch_is_saved, None),
+        (a_switch_is_saved, REDIS),
+        (a_silent_target_leaves_no_fence, None),
+        (a_silent_target_leaves_no_fence, REDIS),
+        (an_emptied_target_is_not_called_switched,),
+        (redis_gets_no_file,),
+        (a_full_target_is_not_switched,),
+        (an_emptied_source_is_noticed, "WIPE"),
+        (an_emptied_source_is_noticed, "FLUSHDB"),
+        (the_tool_is_no_replica_of_redis,),
+        (a_switch_without_its_fence_begins_again, None),
+        (a_switch_without_its_fence_begins_again, REDIS),
+        (modules_are_compared,),
         (difference_stops_the_switch,),
         (state_outlasts_a_restart,),
         (the_fence_of_redis_outlasts_a_failover,),

@@ -188,7 +188,6 @@ def a_move_has_one_writer(server):
         assert first.pipeline([("MULTI",), ("SET", "late", 1)]) == ["OK", "QUEUED"]
         assert second.command("KVSTASH", "MOVE", "BEGIN") == "OK"
         assert second.command("KVSTASH", "MOVE", "GET") == record.encode()
-        assert second.command("KVSTASH", "MOVE", "OFFSET") >= 0
         assert second.command("KVSTASH", "MOVE-RECORD", "") == "OK"
         for late in ("EXEC",), ("SET", "late", 1):
             assert "READONLY kvstash-cli move" in first.command(*late).text

@@ -7,6 +7,7 @@ import pathlib
 import re
 import shlex
 import shutil
+import string
 import subprocess
 import sys
 import time
@@ -69,7 +70,7 @@ def loss_and_return(first, second):
                 node.start()
             assert first.ask("GET", "unsent") == b"1"
             tool.start()
-            tool.ends(1, "it has been switched")
+            tool.ends(1, "has been switched")
             with tool_of("The first site returns", first, second) as back:
                 writers.successor = first  # it accepts writes, so the writers wait for the end
                 back.ends(0, "none differs")
@@ -88,6 +89,18 @@ def two_sites():
         moving.fill(first, 100)
         an_emptied_shard_empties_nothing(first, second)
         loss_and_return(first, second)
+
+
+def the_unit_follows():
+    """Runs its command line with the page's file of variables, but without TLS."""
+    unit = pathlib.Path(harness.TOP, "debian/kvstash.kvstash-move@.service").read_text("ascii")
+    variables = dict(re.findall(r"^([A-Z_]+)=(.*)$", examples.read("second-site.md"), re.M))
+    with moving.single() as first, moving.single() as second:
+        variables.update(FROM=first.at, TO=second.at)
+        variables["OPTIONS"] = variables["OPTIONS"].replace("--tls ", "")
+        line = re.search(r"^ExecStart=/usr/bin/kvstash-cli (.*)$", unit, re.M)[1]
+        line = [moving.CLI, *string.Template(line).substitute(variables).split()]
+        moving.expect_service(line, variables, first, second, second.servers[0].dir)
 
 
 def a_backup_is_proven():
@@ -126,7 +139,7 @@ def a_backup_is_proven():
 
 
 def main():
-    for case in a_backup_is_proven, two_sites:
+    for case in a_backup_is_proven, the_unit_follows, two_sites:
         if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
             harness.case(case)
 

@@ -1,10 +1,12 @@
-/* test_move.c - the pure parts of kvstash-cli move: its record, its rules, and slots that move. */
+/* test_move.c - the pure parts of kvstash-cli move: its record, rules, digests, and slots. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "cli/move/move_rules.h"
 #include "cli/move/move_slots.h"
+#include "cli/move/value_digest.h"
+#include "lib/format/rdb_out.h"
 
 #define OLD_ID "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 #define NEW_ID "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
@@ -69,7 +71,7 @@ Test(move, any_doubt_costs_a_copy_that_keeps_the_data)
         facts.map += doubt == 1;
         facts.is_stale = doubt == 2;
         if (doubt == 3)
-            to[1] = (struct move_shard){0};
+            to[1] = (struct move_shard){.has_indexes = true};
         from.end.offset = doubt == 4 ? 199 : 300;
         const struct move_verdict v = move_rules_decide(&facts);
         cr_assert(v.step == MOVE_STEP_COPY && v.why && v.keeps && v.must_not_halve, "%d", doubt);
@@ -88,6 +90,15 @@ Test(move, keys_without_a_record_are_replaced_only_on_request, .init = follow)
     facts.replaces = false;
     to[0].is_fenced = to[1].is_fenced = true;
     cr_assert(step() == MOVE_STEP_COPY && move_rules_decide(&facts).keeps);
+}
+
+Test(move, a_switched_shard_without_keys_refuses_the_stream, .init = follow)
+{
+    to[1] = (struct move_shard){.record.state = MOVE_SWITCHED};
+    cr_assert(step() == MOVE_STEP_REFUSE);
+    facts.replaces = true;
+    from.record.state = MOVE_SWITCHED;
+    cr_assert(step() == MOVE_STEP_COPY);
 }
 
 Test(move, a_fence_counts_only_for_its_own_move, .init = follow)
@@ -117,6 +128,40 @@ Test(move, half_of_the_keys_must_stay)
 {
     cr_assert(move_rules_halves(0, 1) && move_rules_halves(1, 3) && move_rules_halves(49, 100));
     cr_assert(!move_rules_halves(0, 0) && !move_rules_halves(1, 2) && !move_rules_halves(50, 100));
+}
+
+/* ---- digests ---- */
+
+/* 0: the value is refused. */
+static uint64_t
+digest_of_json(unsigned version, const char *document, size_t missing_bytes)
+{
+    struct buf value = {0};
+    struct rdb_value reader = {0};
+    struct value_digest digest;
+    rdb_out_length(&value, rdb_form_module_id("ReJSON-RL", version));
+    rdb_out_length(&value, RDB_MODULE_STRING);
+    rdb_out_string(&value, document, strlen(document), RDB_PLAIN);
+    rdb_out_length(&value, RDB_MODULE_EOF);
+    const struct item item = {
+        .form = RDB_FORM_MODULE_2, .value = {.data = value.data, .len = value.len - missing_bytes}};
+    const bool ok = value_digest_of(&reader, &item, 0, &digest);
+    rdb_value_free(&reader);
+    buf_destroy(&value);
+    return ok ? digest.sum : 0;
+}
+
+Test(move, a_document_has_one_digest_in_all_its_forms)
+{
+    const char *text = "{\"a\":[1,2],\"b\":true}";
+    const uint64_t sum = digest_of_json(3, text, 0);
+    cr_assert(sum != 0 && digest_of_json(4, "\242\141b\365\141a\202\1\2", 0) == sum, "CBOR");
+    cr_assert(digest_of_json(3, "{ \"\\u0061\": [1e0, 2], \"b\": true }", 0) == sum);
+    cr_assert(digest_of_json(3, "{\"a\":[[1],2],\"b\":true}", 0) != sum);
+    cr_assert(digest_of_json(3, "0.3", 0) == digest_of_json(3, "0.30000000000000004", 0));
+    cr_assert(digest_of_json(3, "9007199254740993", 0) != digest_of_json(3, "9007199254740992", 0));
+    for (size_t missing = 1; missing < strlen(text) + 10; missing++)
+        cr_assert(digest_of_json(3, text, missing) == 0);
 }
 
 /* ---- slots ---- */
