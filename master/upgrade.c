@@ -15,6 +15,7 @@
 #include "lib/base/fd.h"
 #include "lib/base/log/log.h"
 #include "lib/base/supervise.h"
+#include "lib/base/xassert.h"
 #include "replication/cluster/cluster.h"
 #include "runtime/exec/departure.h"
 #include "master/settings/carried.h"
@@ -271,6 +272,7 @@ static void
 exec_new_program(struct upgrade *u)
 {
     const char *program = handover_program();
+    xassert(u->step == UPGRADE_REHEARSED && u->children->step == QUIESCE_STOP);
     struct handover_work work = unfinished_work(u);
     if (!pass_descriptors(u)) {
         refuse_upgrade(u, strerror(errno));

@@ -63,6 +63,8 @@ const char *
 in_sync_write(const struct in_sync_list *list, enum in_sync_state least, char text[IN_SYNC_TEXT])
 {
     char *end = text;
+    /* in_sync_read refuses any other list, and a record without one protects no write */
+    xassert(list->count == 0 || in_sync_count(list, IN_SYNC_SYNCED) > 0);
     for (unsigned i = 0; i < list->count; i++) {
         if (!list->nodes[i].synced && least == IN_SYNC_SYNCED)
             continue;
@@ -189,6 +191,16 @@ stays_after_shutdown(const struct in_sync_list *now, const struct in_sync_replic
         in_sync_state_of(now, r->id) == IN_SYNC_SYNCED && RULE(STOPPED_STAYS);
 }
 
+/* A node that was not awaited may lack the writes that the primary acknowledged without it. */
+static bool
+syncs_only_awaited(const struct in_sync_list *next, const struct in_sync_list *now)
+{
+    for (const struct in_sync_node *n = next->nodes; n < next->nodes + next->count; n++)
+        if (n->synced && in_sync_state_of(now, n->id) == IN_SYNC_UNLISTED)
+            return false;
+    return true;
+}
+
 struct in_sync_list
 in_sync_next(const struct in_sync_list *now, const struct in_sync_primary *p)
 {
@@ -204,6 +216,7 @@ in_sync_next(const struct in_sync_list *now, const struct in_sync_primary *p)
     for (unsigned i = 0; i < p->count && next.count == 1; i++)
         if (stays_after_shutdown(now, &p->replicas[i], p))
             add_node(&next, p->replicas[i].id, true);
+    xassert(in_sync_state_of(&next, p->id) == IN_SYNC_SYNCED && syncs_only_awaited(&next, now));
     return next;
 }
 

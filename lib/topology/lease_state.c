@@ -64,6 +64,8 @@ lease_state_renew(const struct lease_state *l, const struct votes_store *s, int6
     int64_t until_ns = lease_rules_end(had_ns, since_ns, VOTES_LEASE_NS, now_ns, managed);
     if (until_ns == had_ns)
         return false;
+    xassert(until_ns > had_ns);
+    xassert(!managed || now_ns < had_ns); /* sentinels may have replaced an expired primary */
     if (!managed && atomic_load(&v->data) != primary_token) /* a majority has them now */
         data_token_own(s, primary_token);
     return atomic_compare_exchange_strong(&v->lease_ns, &had_ns, until_ns);

@@ -9,6 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/xassert.h"
+
 /* A server that dies may have put files into the directory so long after its last sign of life: its processes give one ten times a second. */
 #define LATE_NS 500000000LL
 
@@ -571,6 +573,7 @@ boot_decide(struct boot_choice *c, const struct boot_facts *f)
         from_files(c, f, NULL);
     if (c->what == BOOT_REFUSE)
         return;
+    xassert(c->what != BOOT_ATTACH || (r->found == BOOT_FOUND_VALID && !f->named && !f->gives_up));
     warn_of_unreadable(c, f);
     boot_decide_kept(c, f);
 }

@@ -344,6 +344,7 @@ stand(struct candidate *c)
         votes_set_why(&c->r->engine, VOTES_DISK_FAULT);
         return CANDIDATE_RESTS;
     }
+    xassert(f.promised >= token); /* its own vote is on its disk before it asks for others */
     if (f.forced) /* KVSTASH TAKEOVER would take the last reason for this attempt's failure */
         votes_set_why(&c->r->engine, "");
     elector_stand(&c->elector, &f, token);

@@ -59,6 +59,7 @@ spool_receive(struct spool *s, int socket)
 {
     if (!spool_has_room(s))
         return 0;
+    xassert(buf_pending(&s->tail) == 0); /* or the stream would lose these bytes */
     buf_clear(&s->tail, SIZE_MAX);
     s->stopped = !buf_reserve(&s->tail, PIECE_BYTES);
     if (s->stopped)
@@ -89,7 +90,7 @@ bool
 spool_take(struct spool *s, struct buf *to)
 {
     const size_t n = MIN(s->written - s->read, PIECE_BYTES), tail = buf_pending(&s->tail);
-    xassert(s->is_open);
+    xassert(s->is_open && s->read <= s->written);
     errno = ENOMEM;
     if (!buf_reserve(to, n + tail))
         return false;

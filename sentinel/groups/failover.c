@@ -312,6 +312,7 @@ collect_promises(struct group *g)
             abort_failover(g, "-failover-abort-no-good-slave");
         return;
     }
+    xassert(m->commands && m->state.held == c->epoch); /* it has promised the new token */
     if (m != c->chosen) {
         if (c->chosen)
             c->chosen->promoted = false;
@@ -319,6 +320,8 @@ collect_promises(struct group *g)
         event_member(LOG_LEVEL_WARNING, "+selected-slave", m);
     }
     c->in_sync = candidates_still_in_sync(g);
+    xassert(
+        c->in_sync.count == 0 || in_sync_state_of(&c->in_sync, m->state.node) == IN_SYNC_SYNCED);
     m->promoted = true;
     event_member(LOG_LEVEL_NOTICE, "+failover-state-wait-promotion", m);
     enter_step(g, FAILOVER_PROMOTING);

@@ -7,6 +7,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
+#include "lib/base/xassert.h"
 #include "lib/topology/rule.h"
 #include "sentinel/groups/candidates.h"
 #include "sentinel/groups/consensus.h"
@@ -180,6 +181,8 @@ next_record(const struct member *primary, const char *state)
     const struct sentinel *s = g->sentinel;
     const struct in_sync_version has = primary->state.in_sync.version;
     struct record next = g->record;
+    /* A claim freezes the lists, and only the recorded primary's report may change them. */
+    xassert(!next.changing && primary->state.primary_token == next.epoch);
     /* Usually this sentinel's record is outdated, and its write fails. Otherwise etcd has lost
      * data: its list is outdated, and the server accepts the next one only with a higher token. */
     if (in_sync_is_newer(has, version_of(&next))) {

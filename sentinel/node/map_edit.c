@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/xassert.h"
 #include "sentinel/etcd/etcd_cluster.h"
 #include "sentinel/etcd/store.h"
 #include "sentinel/groups/consensus.h"
@@ -128,6 +129,7 @@ edit_answered(void *arg, const struct store_answer *a)
 {
     struct pending_edit *e = arg;
     struct node *n = e->sentinel->node;
+    xassert(!e->writes || n->writes); /* release.c gives no consent while a write is on its way */
     if (e->writes)
         n->writes = false;
     take_answer(e, a);
