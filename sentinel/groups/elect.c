@@ -320,7 +320,8 @@ group_still_exists(const struct group *g)
     return consensus_is_fresh(g->sentinel);
 }
 
-/* A fence takes nothing from a server that an election has chosen, so an old record is enough. */
+/* A fence takes nothing from a server that an election has chosen, so an old record is enough,
+ * but only while its group still exists. */
 void
 elect_fence_at_once(struct group *g)
 {
