@@ -9,6 +9,9 @@
  * for it again until it has caught up. Its clients are treated as after its death. During the first
  * step the other workers still serve, so such a command does not lengthen their clients' pause.
  *
+ * After the upgrade, the master may keep the new workers from reading requests until all blocked
+ * clients wait again, so that these keep their order.
+ *
  * Process: master. Locks: none. It uses nothing of the region. Fails: never.
  */
 #ifndef KVSTASH_MASTER_BARRIER_H

@@ -1,5 +1,8 @@
 /* shm_check_part.h - runs the region check (shm_check.h) on one shard, or on a part of one.
  *
+ * The housekeeper checks suspect shards with it after a crash (suspect_shards.h), and
+ * persist/salvage.c finds the keys that are still intact.
+ *
  * Process: any. Locks: the shard's, needed. Crash: reads only. Fails: in `result`.
  */
 #ifndef KVSTASH_SHM_CHECK_PART_H

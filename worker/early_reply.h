@@ -11,8 +11,8 @@
  * bytes. GET copies the part that the socket did not accept to its place in the buffer.
  *
  * The reply is copied as usual if the socket has no room for all of it, because the client reads
- * slowly or is far away; if other processes wait for the lock; or if the reply must be held. A
- * client may get an early reply a moment before INFO counts it.
+ * slowly or is far away; if other processes wait for the lock; or if the reply must wait for the
+ * disk or for replicas (hold.h). A client may get an early reply a moment before INFO counts it.
  *
  * Process: worker. Locks: the shard's is held. Crash: before it sends, the worker notes where the
  * reply will end (struct conn_slot_sh). Its successor asks the kernel how much was sent. If all

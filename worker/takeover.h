@@ -12,10 +12,11 @@
  *     MIGRATE was sending keys                    runs it again, and takes them over (departure.h)
  *     a new connection, not served yet            serves it
  *
- * The successor closes a connection if the outcome of its last request is unknown, or if its state
- * ends with a process. docs/details/clients.md lists these cases, and
- * tests/server/worker/test_disconnections.py has a test for each. As a guard, it also closes a
- * subscriber whose channels the region no longer lists, because it may have missed messages.
+ * The successor closes a connection if the outcome of its last request is unknown, or if only the
+ * dead worker's private memory had its state, as with TLS before 1.3. docs/details/clients.md lists
+ * these cases, and tests/server/worker/test_disconnections.py has a test for each. As a guard, it
+ * also closes a subscriber whose channels the region no longer lists, because it may have missed
+ * messages.
  *
  * A blocked client keeps its deadline and its place in the queue, and in XREAD the id that $ meant.
  * Data that were popped for it and did not reach it are put back first (clients/waiting.h). A

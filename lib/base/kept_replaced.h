@@ -2,10 +2,10 @@
  * kept.h).
  *
  * Failovers make these files without an administrator, so the server deletes them too, by
- * kept_rule.h, and each with a warning in the log. A snapshot is superseded if the full sync had
- * the same data but for their last writes. Any other may be the last copy, and its worth is its
- * size: the server deletes it only if the disk is full, and the server cannot work without its
- * room.
+ * kept_rule.h, and each with a warning in the log. A snapshot is superseded if the full sync
+ * brought the same data, and lacked only the last writes, which the primary lost in a crash. Any
+ * other may be the last copy of its data. The server deletes such a one, the smallest first, only
+ * if the disk is full, and the server cannot work without its room.
  *
  * The file kvstash.superseded names the superseded snapshots, one on each line. If it is lost or
  * torn, they count as last copies.

@@ -1,8 +1,9 @@
 /* rewrite_users.h - writes the users for CONFIG REWRITE.
  *
  * Users come as the lines of ACL LIST, each with its newline. An empty text means that they have
- * not changed since the start, so the file is right. A redis.conf has `user` lines. The other
- * syntaxes have only requirepass, so they cannot store any other user or rule.
+ * not changed since the start, so the file is right. A redis.conf has `user` lines. A file in
+ * libconfig's syntax (lib/base/conf/conf.h) has only requirepass, so it cannot store any other user
+ * or rule.
  *
  * Process: master. Locks: none. Fails: false, with the reason in the log.
  */

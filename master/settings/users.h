@@ -1,8 +1,9 @@
 /* users.h - reads the configured users (acl/acl_start.h): from the `user` lines of a redis.conf or
  * from the aclfile, and from requirepass.
  *
- * The default user's line sets its password. requirepass counts if that user has no line, if the
- * line says nopass, or if the environment or the command line has set requirepass for this start.
+ * The default user's line sets its password. requirepass sets it instead if that user has no line,
+ * if the line says nopass, or if the environment or the command line has set requirepass for this
+ * start.
  *
  * Process: master, before it forks. Fails: a sentence that says what is wrong and where.
  */

@@ -1,9 +1,9 @@
 /* region_find.h - finds the data directory's region, and removes orphaned regions.
  *
  * regions.h decides to which directory a region belongs. Among the directory's regions, its current
- * one is preferred to an older one, and that to one from before the directory was emptied. If a
- * parameter names the region, only that path counts; but the result shows if the directory's data
- * lie in another region.
+ * one is preferred to an older one, and that to one from before the directory was emptied. If the
+ * parameter `region` names a file, only that path counts; but the result shows if the directory's
+ * data lie in another region.
  *
  * Process: master, which holds the directory's lock. Locks: none, but region_find_sweep takes that
  * of a region before it removes it. Fails: returned.

@@ -1,8 +1,10 @@
 /* resize.h - changes region-size and workers while the server runs.
  *
  * The region has addresses for all memory of the machine, so its size is only a limit, which the
- * housekeeper enforces (housekeeper/region_size.h). A load may exceed it (runtime/memory/borrow.h),
- * by half of the reserve and an eighth of region-size at most.
+ * housekeeper enforces (housekeeper/region_size.h). Data that are being loaded may exceed it
+ * (runtime/memory/borrow.h), by half of the memory reserved for the processes
+ * (master/start/budget.h) and an eighth of region-size at most. The region also shrinks when the
+ * server's memory limit falls, and grows back with it.
  *
  * Each worker has a slot, with sockets that all processes inherit. If there are enough slots, the
  * master has nothing to do: workers beyond the new number give their clients to the others

@@ -1,7 +1,9 @@
 /* acl_rows.h - numbers the server's commands for ACL rules (lib/acl/acl_commands.h).
  *
- * All commands of Redis 7.0.15 have a number: the files of users name them, and which categories
- * describe a set best depends on all.
+ * Each command and subcommand of the command table gets a number at the first use. All commands of
+ * Redis 7.0.15 need one, for two reasons. ACL files name them. And the server may describe a user's
+ * commands by the categories that come closest (lib/acl/acl_text.h), a choice that depends on every
+ * command.
  *
  * Process: any. Locks: none.
  */

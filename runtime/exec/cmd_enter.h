@@ -2,6 +2,9 @@
  *
  * Inside a transaction of several commands (exec_block.h) all locks are held already, and stay so.
  *
+ * A command can also wait here until no other process acts on what it read before the command's
+ * change (cmd_await_others).
+ *
  * Process: workers. Locks: as each function says.
  */
 #ifndef KVSTASH_EXEC_CMD_ENTER_H

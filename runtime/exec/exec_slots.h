@@ -1,8 +1,9 @@
 /* exec_slots.h - checks for each request whether this cluster node serves the slot of its keys.
  *
  * Most requests are for slots that this node alone serves, and need only one bit
- * (exec_state.own_slots). The slot is the first bits of the key's position, which is known by then.
- * The check `slot` handles all other requests (cluster/cluster_route.h).
+ * (exec_state.own_slots). The slot is the first bits of the key's position (its hash in the index),
+ * which is known by then. The check `slot` of server/tbl_checks.h handles all other requests
+ * (cluster/cluster_route.h).
  *
  * While a slot moves, its keys are on two nodes. A key may then leave between the check and the
  * command's locks, so the check runs again under them.

@@ -1,5 +1,9 @@
 /* exec_tx.h - begins a command's transaction, takes its shards, and logs its effect.
  *
+ * The effect is what replicas and the append-only file get. A running command may also ask here for
+ * a shard that its keys did not name. If it cannot have that shard at once, it is undone and runs
+ * again with it.
+ *
  * Process: workers, loaders. Locks: exec_tx_enter takes shards. Crash: as the transaction.
  */
 #ifndef KVSTASH_EXEC_EXEC_TX_H

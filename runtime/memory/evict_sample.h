@@ -1,10 +1,13 @@
 /* evict_sample.h - finds candidates for eviction, and ranks them by their group's policy.
  *
+ * A group is the keys that share one policy: those of a database in database-limit, or all others
+ * (evict_state.h).
+ *
  * The index is ordered by hash, so neighbours are as good as keys drawn one by one, and one lock
  * and a few cache lines show them all. LRU and LFU read nothing but the index.
  *
  * Process: workers, housekeeper; e->evict must be open. Locks: evict_sample takes one shard for
- * reading; the counts take none, and may be stale. Crash: nothing is changed.
+ * reading; counting keys takes none, so a count may be stale. Crash: nothing is changed.
  */
 #ifndef KVSTASH_MEMORY_EVICT_SAMPLE_H
 #define KVSTASH_MEMORY_EVICT_SAMPLE_H

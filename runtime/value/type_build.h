@@ -2,7 +2,7 @@
  * commands, and a large new key.
  *
  *     struct type_take t = {.at = the key's new value, .count = elements to come};
- *     ok = the row's `take` with each piece, or the type's own type_*_build_* with each element
+ *     ok = `take` (type_row.h) with each piece, or the type's own type_*_build_* with each element
  *     ok = type_build_end(&t, ok);          t.at is the value now
  *
  * Adding elements one by one searches for each place, notes each change, and rebuilds each leaf

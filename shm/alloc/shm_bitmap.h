@@ -1,7 +1,8 @@
-/* shm_bitmap.h - locates the words of a span's bitmap.
+/* shm_bitmap.h - locates the words of a span's bitmap, which marks the blocks in use.
  *
- * The meta has bits for 1024 blocks. A span of a tiny class has more blocks, and keeps the other
- * words in its own last bytes, so it is never trimmed (shm_trim.h).
+ * A span's metadata (struct shm_span_meta_sh) have bits for 1024 blocks. A span of a tiny class has
+ * more blocks, and keeps the other words in its own last bytes, so it is never trimmed
+ * (shm_trim.h).
  *
  * Locks: the shard's. Crash: class T.
  */

@@ -1,18 +1,20 @@
 /* shm_mixed.h - spans that hold blocks of different size classes.
  *
  * A partly filled span for each of 99 classes in each of 64 shards would be 198 MB. So a shard may
- * keep only as many classes open as the server's memory can afford, and the other classes share
- * mixed spans. A class that fills much of a mixed span gets its own spans, which are faster.
+ * keep such a span (keep the class open) only for as many classes as the server's memory can
+ * afford, and the other classes share mixed spans. A class that fills much of a mixed span gets its
+ * own spans, which are faster.
  *
- * A mixed span has 1024 units of 32 bytes. A block takes at least two, and the meta's bitmap marks
- * its first and its last one. So the marks come in pairs, and adjacent gaps join by themselves. A
- * block ends with its last unit, so its offset and the next mark give exactly its class's size:
+ * A mixed span has 1024 units of 32 bytes. A block takes at least two, and the bitmap in the span's
+ * metadata (struct shm_span_meta_sh) marks its first and its last one. So the marks come in pairs,
+ * and adjacent gaps join by themselves. A block ends with its last unit, so its offset and the next
+ * mark give exactly its class's size:
  *
  *     marks   1    0    1    0    0    1    1
  *     units |..##|####|####|    |    |####|####|      80 bytes, a gap, 64 bytes
  *
- * In the meta, `blocks` and `used` count units, and `hint` is the longest gap, of class T. A shard
- * lists its mixed spans by that gap, and a block goes into the smallest gap that is found.
+ * In the metadata, `blocks` and `used` count units, and `hint` is the longest gap, of class T. A
+ * shard lists its mixed spans by that gap, and a block goes into the smallest gap that is found.
  *
  * Process: all that change the region. Locks: the shard's, unless noted. Crash: class T.
  * Fails: tx->want.

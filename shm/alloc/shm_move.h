@@ -7,14 +7,15 @@
  * while a quarter of the headroom is free (shm_headroom.h).
  *
  * Mixed spans (shm_mixed.h) are planned like one class, but a block may find no gap, so they can
- * take several passes. In a shard with too many open classes, their last spans go into mixed ones.
+ * take several passes. If too many classes of a shard each keep a partly filled span, the blocks of
+ * these spans move into mixed ones.
  *
  * The plan is private, and only a hint: each target is checked under the lock. If writers fill the
  * targets meanwhile, the fullest sources become targets.
  *
  * Process: housekeeper, loaders. Locks: none for the plan; moves need a transaction that holds the
- * shard, and no snapshot or long read may know the blocks. Crash: class T. Fails: tx->want, after
- * which nothing more moves, and the caller aborts.
+ * shard, and no snapshot or long read may know the blocks. Crash: class T (shm_layout.h). Fails:
+ * tx->want, after which nothing more moves, and the caller aborts.
  */
 #ifndef KVSTASH_SHM_MOVE_H
 #define KVSTASH_SHM_MOVE_H

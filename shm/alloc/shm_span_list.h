@@ -1,7 +1,7 @@
 /* shm_span_list.h - a shard's lists of spans with room, for shm_alloc.c and shm_mixed.c.
  *
- * The lists are doubly linked through the spans' metas. A `number` is a span's index plus 1, and 0
- * ends a list. `head` is a word of the shard.
+ * The lists are doubly linked through the spans' metadata (struct shm_span_meta_sh). A `number` is
+ * a span's index plus 1, and 0 ends a list. `head` is a word of the shard.
  *
  * Process: all that change the region. Locks: the shard's. Crash: class T. Fails: tx->want.
  */

@@ -15,8 +15,9 @@
  * All but the last call only read. Others may lock the shard between two of them, if they leave the
  * value alone. They may allocate in a span that was to go: shm_transfer_is_current detects that.
  *
- * Process: workers, replicator, loaders. Locks: the value's shard; both shards to apply. Crash:
- * metas and references are class T; the spans' words change by redo items. Fails: tx->want.
+ * Process: workers, replicator, loaders. Locks: the value's shard; both shards to apply. Crash: the
+ * spans' metadata and the references are class T; the spans' words change by redo items. Fails:
+ * tx->want.
  */
 #ifndef KVSTASH_SHM_TRANSFER_H
 #define KVSTASH_SHM_TRANSFER_H

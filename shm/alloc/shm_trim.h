@@ -2,8 +2,8 @@
  *
  * Each shard has a span for each block size that it uses. A few thousand values of many sizes
  * therefore take a span each: 2 MB of data lie in 50 MB. When a small server rests, the housekeeper
- * trims such spans. A trimmed span has fewer blocks than its class (`blocks` in its meta), so the
- * allocator never touches its tail and needs no check of its own. A round has three passes:
+ * trims such spans. A trimmed span has fewer blocks than its class (`blocks` in its metadata), so
+ * the allocator never touches its tail and needs no check of its own. A round has three passes:
  *
  *   survey   adds up what is trimmed and what could be, and decides what the round does
  *   resize   changes `blocks`, in one transaction for each span; then raises the epoch

@@ -1,4 +1,7 @@
-/* shm_tx_undo.h - the journal's chains of spans; only shm_tx.c and shm_tx_undo.c include it.
+/* shm_tx_undo.h - adds spans to a process's journal, and gives them back.
+ *
+ * A transaction needs them when its undo log outgrows the journal's own room. Only shm_tx.c and
+ * shm_tx_undo.c include this file.
  *
  * Process, locks, crash: as in shm_tx_undo.c.
  */

@@ -1,14 +1,17 @@
 /* users_file.h - with acl-replicate, saves the current ACL users in kvstash.users.
  *
- * The master starts with that file (master/settings/replicated_users.h), so users count while the
- * data load, and stay when a backup replaces the data. Without the setting the file gets the ending
- * ".old", so that deleted users do not come back when somebody turns the setting on again. When
- * another list replaces the whole one, the former users get that name too; turning the setting off
- * moves them on to ".older".
+ * The master starts with that file (master/settings/replicated_users.h), so its users can log in
+ * while the data load, and stay when a backup replaces the data.
  *
- * Process: housekeeper; a thread writes, because writers may be waiting for memory. Locks:
- * CHANNELS. Crash: a new file replaces the old one when it is whole; a successor writes again.
- * Fails: logged, and tried again every few seconds; a client that waits gets an error.
+ * Without the setting the file gets the ending ".old", so that deleted users do not come back when
+ * somebody turns the setting on again. When a change replaces all users at once (ACL LOAD, or a
+ * primary's list), the housekeeper saves the former users in kvstash.users.old too. Turning the
+ * setting off first renames that file to kvstash.users.older.
+ *
+ * Process: housekeeper; a thread writes, because writers may be waiting for memory. Locks: CHANNELS
+ * (shm_lock.h), which also guards the users. Crash: a new file replaces the old one when it is
+ * whole; a successor writes again. Fails: logged, and tried again every few seconds; a client that
+ * waits gets an error.
  */
 #ifndef KVSTASH_HOUSEKEEPER_USERS_FILE_H
 #define KVSTASH_HOUSEKEEPER_USERS_FILE_H

@@ -8,8 +8,9 @@
  * With a ticket a client resumes its session with any worker. It is the session's state, encrypted
  * with a key that all workers have.
  *
- * Process: master, workers. Locks: none: the sequence tells a reader that the master has written
- * meanwhile. Crash: a reader that dies does no harm; if the master dies, all processes exit.
+ * Process: master, workers. Locks: none: a counter (`sequence`) tells a reader that the master has
+ * written meanwhile. Crash: a reader that dies does no harm; if the master dies, all processes
+ * exit.
  */
 #ifndef KVSTASH_BASE_TLS_VAULT_H
 #define KVSTASH_BASE_TLS_VAULT_H
