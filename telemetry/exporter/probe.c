@@ -120,9 +120,9 @@ judge_slow_script(struct engine *e, struct verdict *v, struct reason busy)
 
 /* ---- the rows -------------------------------------------------------------------------------- */
 
-/* A replica that refuses writes, or redirects them, does its job. So does a side of a move. */
+/* A replica that refuses writes, or redirects them, does its job. */
 static const struct probe_row row_protected, row_login, row_no_multi, row_irreversible, row_rights,
-    row_listening, row_monitoring, row_redirect, row_readonly, row_move;
+    row_listening, row_monitoring, row_redirect, row_readonly;
 
 static const struct probe_row row_slot = {.judge = judge_slots};
 static const struct probe_row row_database = {.judge = judge_database};
@@ -152,6 +152,9 @@ static const struct probe_row row_restore = {.refuses = check_restore,
     .reason = {.effect = EFFECT_OUTAGE,
         .cause = "a restore has not finished, so clients get LOADING",
         .advice = "if it was interrupted, run kvstash-cli restore again"}};
+static const struct probe_row row_move = {.refuses = check_move,
+    .reason = {.effect = EFFECT_NO_WRITES,
+        .cause = "kvstash-cli move copies to this server, or has moved its writes to another one"}};
 static const struct probe_row row_busy = {.refuses = check_busy,
     .reason = {.effect = EFFECT_OUTAGE,
         .cause = "a script has run for longer than busy-reply-threshold",

@@ -196,6 +196,18 @@ def an_interrupted_restore(tab, server):
     expect_cure(tab, server)
 
 
+def a_side_of_a_move(tab, server):
+    record = ("#!lua name=kvstash_move\nredis.register_function('kvstash_move', function() end)\n"
+              "-- fenced 0 1 0 0 0")
+    begin, put = ("KVSTASH", "MOVE", "BEGIN"), ("KVSTASH", "MOVE-RECORD")
+    with server.connect() as c:
+        assert c.pipeline([begin, (*put, record)]) == ["OK", "OK"]
+        expect_trouble(tab, server, "writes are refused: kvstash-cli move", 200)
+        expect_error(server, WRITE, "READONLY")
+        assert c.pipeline([begin, (*put, "")]) == ["OK", "OK"]
+    expect_cure(tab, server)
+
+
 def a_long_load(tab):
     with exporting.Exporting() as server, server.connect() as c:
         tab.open(server.metrics_port)
@@ -240,7 +252,8 @@ def main():
             tab.open(server.metrics_port)
             for case in (a_lower_maxmemory, a_full_server_becomes_a_cache, a_full_region,
                          a_full_database, a_failed_save, too_few_replicas, a_slow_script, a_pause,
-                         too_many_clients, an_interrupted_restore, stopped_workers,
+                         too_many_clients, an_interrupted_restore, a_side_of_a_move,
+                         stopped_workers,
                          a_replica_without_its_primary):
                 case(tab, server)
                 server.command("FLUSHALL")
