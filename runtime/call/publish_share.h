@@ -2,9 +2,11 @@
  *
  * Nobody waits until the backlog fills half of the queue. From then on a client may have a quarter
  * as many bytes in the queue as are still free; network switches call that a dynamic threshold. So
- * the clients that fill the queue wait, however many they are, and a client that publishes little
- * does not. The last eighth of the queue stays free, so that a node misses nothing at once if it
- * stops reading for a moment.
+ * the clients that fill the queue wait. The last eighth of the queue does not count as free, so that
+ * a node misses nothing at once if it stops reading for a moment.
+ *
+ * A client with next to nothing in the queue never waits, because scripts and large requests can
+ * overfill it for many seconds (replicator/broadcast.h).
  *
  * Pure code; pubsub/publish.h supplies the numbers. All amounts are bytes.
  */
@@ -46,8 +48,10 @@ static inline bool
 publish_share_is_spent(const struct publish_share *s, struct publish_queue q)
 {
     const int64_t backlog = (int64_t)(q.posted - q.settled);
-    return backlog > (int64_t)(q.limit / 2) &&
-        (uint64_t)backlog + 4 * publish_share_left(*s, q).bytes > q.limit / 8 * 7;
+    if (backlog <= (int64_t)(q.limit / 2))
+        return false;
+    const uint64_t own = publish_share_left(*s, q).bytes;
+    return own > q.limit / 512 && (uint64_t)backlog + 4 * own > q.limit / 8 * 7;
 }
 
 /* Counts a message of the client. `q` is the queue without that message. */

@@ -1,4 +1,4 @@
-/* test_publish_share.c - only the clients that fill the queue wait, and it does not overflow. */
+/* test_publish_share.c - only the clients that fill the queue wait, and it stays bounded. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <sys/param.h>
@@ -54,13 +54,14 @@ flood(unsigned seed, unsigned flooders, unsigned bytes_max, unsigned quiet_bytes
     return o;
 }
 
-Test(publish_share, a_flood_stays_within_the_queue_and_keeps_the_node_busy)
+Test(publish_share, a_flood_is_bounded_and_keeps_the_node_busy)
 {
     for (unsigned flooders = 1; flooders <= FLOODERS_MAX; flooders *= 12)
         for (unsigned bytes_max = 10000; bytes_max <= 10000000; bytes_max *= 10) {
             const struct outcome o = flood(flooders + bytes_max, flooders, bytes_max, 300);
-            cr_assert_leq(
-                o.backlog_max, LIMIT / 8 * 7 + bytes_max, "%u of %u", flooders, bytes_max);
+            /* Each client may add one message to the little that it may always have. */
+            const uint64_t excess = (uint64_t)flooders * (LIMIT / 512 + bytes_max);
+            cr_assert_leq(o.backlog_max, LIMIT / 8 * 7 + excess, "%u of %u", flooders, bytes_max);
             cr_assert_gt(o.flood_bytes, TURNS * (LIMIT / 40), "%u of %u", flooders, bytes_max);
         }
 }
@@ -72,6 +73,14 @@ Test(publish_share, a_quiet_client_does_not_wait_for_a_flood)
             for (unsigned quiet = 300; quiet <= 3000000; quiet *= 10000)
                 cr_assert_eq(flood(flooders + bytes_max, flooders, bytes_max, quiet).quiet_waits, 0,
                     "%u beside %u of %u", quiet, flooders, bytes_max);
+}
+
+Test(publish_share, a_quiet_client_does_not_wait_for_an_overfull_queue)
+{
+    struct publish_queue q = {.limit = LIMIT, .posted = 7 * LIMIT};
+    struct publish_share quiet = {0};
+    for (int i = 0; i < 200; i++)
+        cr_assert(try_publish(&quiet, &q, 300));
 }
 
 Test(publish_share, an_earlier_flood_does_not_count)
