@@ -179,16 +179,3 @@ carried_users_lines(const struct control_sh *c)
 {
     return acl_store_edits(c) & ACL_EDITED_USERS ? &before : &said;
 }
-
-bool
-carried_users_append_hashes(struct buf *to, const struct buf *text)
-{
-    struct acl_file f;
-    acl_file_read_known(&f, buf_head(text), buf_pending(text), "", false);
-    const struct acl_user *u = acl_file_find(&f, ACL_DEFAULT, strlen(ACL_DEFAULT));
-    const bool has_own = u && !(u->flags & ACL_USER_NOPASS);
-    for (unsigned i = 0; has_own && i < u->passwords.n; i++)
-        buf_append(to, u->passwords.at[i]->text, ACL_HASH_DIGITS);
-    acl_file_close(&f);
-    return has_own;
-}

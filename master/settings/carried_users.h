@@ -40,9 +40,6 @@ bool carried_users_begin(struct control_sh *c, const struct config_sh *next, boo
 void carried_users_note(const struct buf *text, bool all_channels);
 /* The lines of the users that the configuration had last; this module owns them. */
 const struct buf *carried_users_said(void);
-/* Appends the hashes of the default user's passwords in these lines. False: the lines give that
- * user none, and let requirepass count. */
-bool carried_users_append_hashes(struct buf *to, const struct buf *text);
 /* The lines for the next program; this module owns them. */
 const struct buf *carried_users_lines(const struct control_sh *c);
 

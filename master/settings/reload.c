@@ -9,7 +9,6 @@
 
 #include "lib/base/log/log.h"
 #include "master/settings/carried.h"
-#include "master/settings/carried_users.h"
 #include "master/start/limits.h"
 #include "master/tls_keeper.h"
 
@@ -25,14 +24,12 @@ is_equal(const struct config_sh *a, const struct config_sh *b, int id)
     return strcmp(ta, tb) == 0;
 }
 
-/* Does the default user have a password that does not come from requirepass? */
+/* The users may give `default` a password of its own, but a reload does not read them. Without
+ * requirepass the server would be open until its next start. */
 static bool
-users_have_password(void)
+keeps_requirepass(const struct settings *now)
 {
-    struct buf hashes = {0};
-    const bool has = carried_users_append_hashes(&hashes, carried_users_said());
-    buf_destroy(&hashes);
-    return has;
+    return !settings_text(now, PARAM_REQUIREPASS)[0] && (settings_text(now, PARAM_ACLFILE)[0] || now->users_len > 0);
 }
 
 static void
@@ -43,7 +40,7 @@ hand_over(const struct settings *last, const struct settings *now, struct contro
     config_copy(&page->reload, &now->values);
     for (int id = 0; id < PARAM_COUNT; id++) {
         bool named = now->source[id] != SETTINGS_DEFAULT || last->source[id] != SETTINGS_DEFAULT;
-        if (!named || (id == PARAM_REQUIREPASS && !settings_text(now, id)[0] && users_have_password()))
+        if (!named || (id == PARAM_REQUIREPASS && keeps_requirepass(now)))
             continue;
         page->reload_marked[id] = !(params[id].flags & (PARAM_IMMUTABLE | PARAM_LISTENS));
         /* what is in force may be told in other words: CONFIG REWRITE writes the directory's whole path */
@@ -79,9 +76,10 @@ renames_equal(const struct settings *a, const struct settings *b)
 static void
 tell_changes(const struct settings *last, const struct settings *now)
 {
-    if (settings_text(last, PARAM_REQUIREPASS)[0] && !settings_text(now, PARAM_REQUIREPASS)[0] && !users_have_password() &&
+    if (settings_text(last, PARAM_REQUIREPASS)[0] && !settings_text(now, PARAM_REQUIREPASS)[0] &&
         !(settings_number(last, PARAM_ACL_REPLICATE) && settings_number(now, PARAM_ACL_REPLICATE)))
-        log_warning("requirepass was removed from the configuration: anyone can connect without a password");
+        log_warning("requirepass was removed from the configuration: %s",
+            keeps_requirepass(now) ? "it stays in force until the next start" : "anyone can connect without a password");
     for (unsigned i = 0; i < now->warnings; i++)
         log_warning("%s", now->warning[i]);
     if (!renames_equal(last, now))

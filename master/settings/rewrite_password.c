@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/acl/acl_file.h"
 #include "lib/acl/acl_rules.h"
 #include "lib/base/log/log.h"
 #include "master/settings/carried_users.h"
@@ -65,6 +66,21 @@ append_edited(struct buf *to, const struct buf *text, const char *hash)
     }
 }
 
+/* Appends the hashes of the default user's passwords. False: the text gives that user none, and
+ * lets requirepass count. */
+static bool
+append_hashes(struct buf *to, const struct buf *text)
+{
+    struct acl_file f;
+    acl_file_read_known(&f, buf_head(text), buf_pending(text), "", false);
+    const struct acl_user *u = acl_file_find(&f, ACL_DEFAULT, strlen(ACL_DEFAULT));
+    const bool has_own = u && !(u->flags & ACL_USER_NOPASS);
+    for (unsigned i = 0; has_own && i < u->passwords.n; i++)
+        buf_append(to, u->passwords.at[i]->text, ACL_HASH_DIGITS);
+    acl_file_close(&f);
+    return has_own;
+}
+
 static bool
 is_same_hashes(const struct buf *a, const struct buf *b)
 {
@@ -83,7 +99,7 @@ edit_file(const struct settings *asked, const struct buf *known, const char *has
     int error = worker_requests_read_file(path, &text);
     if (!error)
         users_decode_file(path, &text);
-    if (!error && carried_users_append_hashes(&stored, &text) && is_same_hashes(&stored, known)) {
+    if (!error && append_hashes(&stored, &text) && is_same_hashes(&stored, known)) {
         append_edited(&edited, &text, hash);
         append_edited(&said, carried_users_said(), hash);
         error = buf_failed(&edited) || buf_failed(&said) ? ENOMEM : rewrite_replace(path, &edited);
@@ -108,7 +124,7 @@ rewrite_password(const struct settings *asked, const struct buf *hash)
     int error = 0;
     /* A requirepass from the command line or the environment overrides the file. */
     if (buf_pending(hash) == ACL_HASH_DIGITS && asked->source[PARAM_REQUIREPASS] <= SETTINGS_FILE &&
-        carried_users_append_hashes(&known, carried_users_said()) && !is_same_hashes(&known, hash))
+        append_hashes(&known, carried_users_said()) && !is_same_hashes(&known, hash))
         error = edit_file(asked, &known, buf_head(hash));
     buf_destroy(&known);
     return error;

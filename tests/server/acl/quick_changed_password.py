@@ -148,10 +148,12 @@ def a_reload_does_not_change_where_users_go():
 
 
 def a_reload_without_requirepass_keeps_the_users_password():
+    """Also if the operator has only just moved it there."""
     line = f"user default on >OLD {ALL}"
-    for users, *lines in (line,), (None, line):
-        with started(users, "requirepass OLD", "hz 11", *lines) as (server, _):
-            reload_with(server, "requirepass OLD\nhz 11", "hz 12")
+    for users, before, after in (line, "", ""), ("", "", ""), (None, line, ""), (None, "", line):
+        with started(users, "requirepass OLD", "hz 11", before) as (server, file):
+            file.write_text(line)
+            reload_with(server, "requirepass OLD\nhz 11", "hz 12\n" + after)
             with server.connect() as c:
                 assert c.command("AUTH", "OLD") == "OK"
                 harness.wait_for("reload", lambda c=c: b"12" in c.command("CONFIG", "GET", "hz"))
