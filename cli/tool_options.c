@@ -110,6 +110,8 @@ static const struct flag move_rows[] = {
       "With --switch: give up if the source's writers would wait longer" },
     { "force", 0, FLAG_ON, FIELD(force), NULL, NULL, 0, 0, "With --switch and without --from: let clients write to the target as it is" },
     { "replace", 0, FLAG_ON, FIELD(replace), NULL, NULL, 0, 0, "Begin with a new copy, whatever data the target has" },
+    { "pass-flushdb", 0, FLAG_ON, FIELD(pass_flushdb), NULL, NULL, 0, 0,
+      "Pass on FLUSHDB even if it deletes more than half of the keys; not with a cluster" },
     { "dir", 0, FLAG_TEXT, FIELD(dir), "directory", NULL, 0, 0,
       "Directory for temporary files and the target's former data, instead of the working directory" },
     { "no-keep", 0, FLAG_ON, FIELD(no_keep), NULL, NULL, 0, 0, "Do not save the target's former data before a copy" },

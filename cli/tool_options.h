@@ -34,8 +34,9 @@ struct tool_options {
         const char *user, *password;
         bool tls;
     } from_login, to_login;
-    bool switches, force, ignore_users;
+    bool switches, force, ignore_users, pass_flushdb;
     int64_t max_pause_ms;
+    bool is_valkey; /* no option: the server whose former data it keeps is one */
     /* move, take-slots: brings also keys whose time is over */
     bool keeps_expired;
 };

@@ -233,6 +233,8 @@ check_aof(struct check *c, const char *path, const struct file_map *m, size_t fr
     check_order(c, path, &a);
     if (a.result != AOF_IN_END)
         judge_aof(c, path, m, &a, last);
+    else if (shown_name(path) != path && from == 0 && a.commands == 0)
+        check_wrong(c, path, "it has no data: check what has written it");
 }
 
 /* ---- the tool ------------------------------------------------------------------------------------------------------------- */
@@ -354,14 +356,10 @@ check_input(const struct tool_options *o)
 {
     struct check c = { .o = o };
     char error[FILE_MAP_ERROR_MAX];
-    struct stat copy;
     const char *path = input_path = o->fix ? NULL : file_of_input(error);
-    if (path == NULL)
-        check_unreadable(&c, o->fix ? "--fix cannot repair standard input: store it in a file first" : error);
-    else if (stat(path, &copy) == 0 && copy.st_size == 0)
-        check_wrong(&c, path, "it is empty: check what has written it");
-    else
+    if (path != NULL)
         return check_file(o, path);
+    check_unreadable(&c, o->fix ? "--fix cannot repair standard input: store it in a file first" : error);
     return c.status;
 }
 

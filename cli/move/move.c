@@ -27,10 +27,11 @@
 #define SHOW_MS 60000 /* from one line of progress to the next */
 #define SHOW_BEHIND_MS 5000
 #define SHOW_TERMINAL_MS 1000
+#define PATIENCE_MS 60000 /* of a switch, from its first fault on */
 #define DECIDED_NOTE                                                                               \
     "kvstash-cli: the source refuses writes, and the target may too, until this command "          \
-    "completes "                                                                                   \
-    "the switch. If the target is lost, stop the command, and use --to SOURCE --switch --force\n"
+    "completes the switch. If a side is lost, stop the command, and let the other accept writes "  \
+    "with --to THAT-SIDE --switch --force\n"
 
 enum { EXIT_USAGE = 2, EXIT_NOT_REACHED = 3 };
 
@@ -43,8 +44,11 @@ struct move {
     bool has_begun;    /* the checks have passed, so a passing fault causes another attempt */
     bool has_copied;   /* a copy has changed the target, so --replace is spent */
     bool is_stale;     /* the next attempt must copy */
+    bool has_flushed;  /* the source has, and that is why */
     bool is_decided;   /* it has begun to store `switching` */
+    bool has_warned;   /* of the fence that an interrupted switch has left */
     bool has_followed; /* in this attempt */
+    int64_t failed_ms; /* when the first attempt failed; 0: none has */
     int64_t shown_ms;
     char stale[sizeof((struct move_fault *)0)->text]; /* why it must copy */
 };
@@ -117,12 +121,10 @@ target_has(const struct move *m, enum move_state state)
     return move_rules_any(m->to.shard, move_side_count(&m->to), state);
 }
 
-static bool
-decide(struct move *m, struct move_verdict *v)
+static struct move_facts
+facts_of(const struct move *m)
 {
-    if (target_has(m, MOVE_SWITCHING))
-        return move_fail(&m->fault, MOVE_FAULT_PASSING, "another tool is switching the target");
-    *v = move_rules_decide(&(struct move_facts){.from = m->from.shard,
+    return (struct move_facts){.from = m->from.shard,
         .to = m->to.shard,
         .sources = move_side_count(&m->from),
         .targets = move_side_count(&m->to),
@@ -130,7 +132,21 @@ decide(struct move *m, struct move_verdict *v)
         .source = source_checksum(m),
         .map = m->follow.record.map,
         .replaces = m->o->replace && !m->has_copied,
-        .is_stale = m->is_stale});
+        .is_stale = m->is_stale,
+        .has_flushed = m->is_stale && m->has_flushed};
+}
+
+static bool
+decide(struct move *m, struct move_verdict *v)
+{
+    const struct move_facts facts = facts_of(m);
+    if (target_has(m, MOVE_SWITCHING))
+        return move_fail(&m->fault, MOVE_FAULT_PASSING, "another tool is switching the target");
+    if (!m->has_warned && move_rules_count_fences(&facts) > 0) {
+        fputs("kvstash-cli: warning: a switch has not finished. " MOVE_STILL_FENCED "\n", stderr);
+        m->has_warned = true;
+    }
+    *v = move_rules_decide(&facts);
     return v->step != MOVE_STEP_REFUSE || move_fail(&m->fault, MOVE_FAULT_FINAL, "%s", v->why);
 }
 
@@ -142,11 +158,15 @@ check(struct move *m)
             (!m->o->switches || move_fence_is_possible(&m->from)));
 }
 
-/* Names this run and its move for the records. */
+/* Names this run and its move for the records. A server that has started from the target's backup has
+ * the same number, and must not take a later fence for its own. So a new tool draws another one, unless
+ * the source has its fence already. */
 static bool
 name_run(struct move *m, const struct move_verdict *v)
 {
+    const struct move_facts facts = facts_of(m);
     struct move_record *r = &m->follow.record;
+    r->move = m->run != 0 || move_rules_count_fences(&facts) > 0 ? v->move : 0;
     r->run = m->run ? m->run : (uint64_t)clock_wall_ms();
     r->time_ms = INT64_MAX;
     for (const struct move_shard *s = m->to.shard; s < m->to.shard + move_side_count(&m->to); s++) {
@@ -155,7 +175,6 @@ name_run(struct move *m, const struct move_verdict *v)
     }
     m->run = r->run;
     r->source = source_checksum(m);
-    r->move = v->move;
     if (r->move == 0 && getrandom(&r->move, sizeof r->move, 0) != sizeof r->move)
         return move_fail(&m->fault, MOVE_FAULT_FINAL, "cannot get random bytes from the kernel");
     r->move = MAX(r->move & INT64_MAX, 1);
@@ -171,6 +190,7 @@ claim_records(struct move *m)
         if (r->state != MOVE_COPYING && r->state != MOVE_FOLLOWING)
             continue;
         r->run = m->run;
+        r->move = m->follow.record.move;
         if (!move_side_put_record(&m->to, i, r))
             return false;
     }
@@ -181,21 +201,21 @@ static bool
 copy_or_resume(struct move *m, const struct move_verdict *v)
 {
     bool has_changed = false;
+    m->has_begun |= v->move != 0;
+    if (!move_side_is_one(&m->from) || !move_side_is_one(&m->to))
+        return false;
     if (v->step == MOVE_STEP_RESUME) {
-        m->has_begun = true;
         if (!move_follow_resume(&m->follow))
             return false;
         fputs("resuming where the target is\n", stderr);
         return true;
     }
-    if (!move_side_is_one(&m->from) || !move_side_is_one(&m->to))
-        return false;
     if (!v->why)
         plain_printf(stderr, "copying %s to %s\n", m->o->from, m->o->to);
     else
         plain_printf(stderr, "copying again: %s\n", m->is_stale ? m->stale : v->why);
     const bool ok = move_copy(&m->follow, v, &has_changed);
-    m->has_begun |= has_changed || v->move != 0;
+    m->has_begun |= has_changed;
     m->has_copied |= has_changed;
     m->is_stale &= !has_changed;
     return ok;
@@ -218,20 +238,14 @@ begin(struct move *m)
 
 /* ---- attempts -------------------------------------------------------------------------------- */
 
-/* Clears is_decided if the source has lost its fence, to the operator or in a restart of Redis. But a
- * target that has released a shard may have taken writes, so then the switch goes on in any case. */
+/* Clears is_decided if the switch no longer holds. */
 static bool
 review_decision(struct move *m)
 {
-    if (!move_side_take(&m->to) || !move_side_read(&m->to))
+    if (!move_side_take(&m->to) || !move_side_read(&m->to) || !move_side_open(&m->from))
         return false;
-    if (target_has(m, m->to.product == MOVE_KVSTASH ? MOVE_SWITCHED : MOVE_NONE))
-        return true;
-    if (!move_side_open(&m->from))
-        return false;
-    m->is_decided = move_rules_switch_holds(
-        m->from.shard, move_side_count(&m->from), m->to.shard, move_side_count(&m->to));
-    move_side_close(&m->from);
+    const struct move_facts facts = facts_of(m);
+    m->is_decided = move_rules_switch_holds(&facts, m->to.product == MOVE_KVSTASH);
     return true;
 }
 
@@ -242,17 +256,29 @@ attempt(struct move *m)
     if (!move_side_open(&m->to))
         return false;
     if (m->o->force)
-        return move_switch_force(&m->to);
+        return move_side_is_one(&m->to) && move_switch_force(&m->to);
     if (target_has(m, MOVE_SWITCHING) || (m->is_decided && target_has(m, MOVE_SWITCHED))) {
         m->has_begun = m->is_decided = true;
         if (!review_decision(m))
             return false;
         if (m->is_decided)
-            return move_switch_finish(&m->to);
+            return move_switch_finish(&m->from, &m->to);
+        move_side_close(&m->from);
         if (!move_switch_take_back(&m->to))
             return false;
     }
     return begin(m) && follow(m) && move_switch(&m->follow, &m->is_decided);
+}
+
+/* A switch must not fence the source hours later, when nobody is there to point the clients. */
+static bool
+is_patient(struct move *m)
+{
+    m->failed_ms = m->failed_ms != 0 ? m->failed_ms : clock_ms();
+    return !m->o->switches || clock_ms() - m->failed_ms < PATIENCE_MS ||
+        move_fail(&m->fault, MOVE_FAULT_FINAL,
+            "%s. A switch gives up a minute after its first fault: run the same command again",
+            m->fault.text);
 }
 
 static bool
@@ -262,13 +288,16 @@ attempt_until_final(struct move *m)
     for (int wait_ms = FIRST_WAIT_MS;; wait_ms = MIN(2 * wait_ms, LAST_WAIT_MS)) {
         m->has_followed = false;
         const bool is_switched = attempt(m);
+        const bool has_flushed = m->follow.has_refused_flush;
         move_follow_close(&m->follow);
         move_side_close(&m->from);
         move_side_close(&m->to);
-        if (is_switched || m->fault.kind == MOVE_FAULT_FINAL || !m->has_begun || interrupt_seen())
+        if (is_switched || m->fault.kind == MOVE_FAULT_FINAL || !m->has_begun || interrupt_seen() ||
+            !is_patient(m))
             return is_switched;
         if (m->fault.kind == MOVE_FAULT_STALE) {
             m->is_stale = true;
+            m->has_flushed = has_flushed;
             memcpy(m->stale, m->fault.text, sizeof m->stale);
         } else if (m->has_followed || strcmp(said, m->fault.text) != 0) {
             plain_printf(stderr, "kvstash-cli: %s; trying again\n%s", m->fault.text,

@@ -32,17 +32,16 @@
  * 6. The two sides never both accept writes because of a switch, wherever it is interrupted. The
  *    tool fences the source (move_fence.h), applies and compares all that came before the fence,
  *    stores `switching` on all target shards, and only then releases them. Before the first
- *    `switching` it may lift the fence, unless a later tool has begun. After it, a tool goes back only
- *    if no shard is released, and the fence or a shard's data are gone (move_switch.h).
- *    The fence of a kv-stash lasts as long as its data, and that of Redis
- *    or Valkey until a restart.
+ *    `switching` it may lift the fence, unless a later tool has begun. After it, a tool finishes
+ *    the switch only if that still holds (move_rules_switch_holds), and otherwise begins again. The
+ *    fence of a kv-stash lasts as long as its data, and that of Redis or Valkey until a restart.
  * 7. Without --replace the tool replaces only an empty target, a copy, or a side with a fence; never a
  *    switched kv-stash. The target's whole data are kept in a file first. Without --replace no copy
- *    and no flush halves its keys.
+ *    halves its keys, and without --pass-flushdb no flush does.
  *
  * Process: kvstash-cli. Ends with 0 after a switch, or when a signal ends the following; with 1 and
  * a reason if the operator must act; with 2 if the command line is wrong; with 3 if a side cannot be
- * reached at the start. Later it waits for a side without limit.
+ * reached at the start. Later it waits for a side without limit, but with --switch for a minute.
  */
 #ifndef KVSTASH_CLI_MOVE_H
 #define KVSTASH_CLI_MOVE_H

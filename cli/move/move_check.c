@@ -213,6 +213,8 @@ has_databases(struct contents *c)
     if (c->last_db == 0 ||
         (!move_side_is_cluster(c->to) && move_side_tell(c->to, 0, RESTORE_WORDS("SELECT", number))))
         return true;
+    if (!move_side_tell(c->to, 0, RESTORE_WORDS("PING"))) /* the connection is at fault */
+        return false;
     return move_fail(c->to->fault, MOVE_FAULT_FINAL,
         "the source has keys in database %s, which the target does not offer: raise its "
         "`databases`, or empty that one. A cluster has only database 0",

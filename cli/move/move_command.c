@@ -8,12 +8,14 @@
 
 #include "cli/transfer/command_reach.h"
 #include "cli/transfer/import_request.h"
+#include "lib/base/clock.h"
 #include "lib/base/decimal.h"
 #include "lib/base/keyslot.h"
 #include "lib/base/xassert.h"
 
 #define NAME_SHOWN 40u
 #define RESTORE_WORDS_MAX 12
+#define FLUSHES_MS 20000 /* FLUSHDBs that follow each other so soon count as one */
 
 /* One command on its way. */
 struct route {
@@ -214,7 +216,8 @@ judge_flush(const struct route *r, bool *is_small)
         left += db != r->item->db ? keys : 0;
     }
     resp_value_destroy(info);
-    f->unflushed_keys = MAX(f->unflushed_keys, all);
+    f->unflushed_keys = MAX(clock_ms() - f->flushed_ms < FLUSHES_MS ? f->unflushed_keys : 0, all);
+    f->flushed_ms = clock_ms();
     *is_small = !f->has_flushed && !move_rules_halves(left, f->unflushed_keys);
     f->has_flushed = true;
     return true;
@@ -235,9 +238,10 @@ take_keyless(const struct route *r)
     struct move_follow *f = r->f;
     bool is_sent = !move_side_is_cluster(f->from) && !move_side_is_cluster(f->to) &&
         is_known_keyless(r->item);
-    if (is_sent && is(r->item, "flushdb") &&
+    if (is_sent && is(r->item, "flushdb") && !f->to->o.pass_flushdb &&
         !((f->batch.in_transaction || move_follow_store(f)) && judge_flush(r, &is_sent)))
         return false;
+    f->has_refused_flush = !is_sent;
     if (!is_sent)
         return refuse(r, MOVE_FAULT_STALE, "");
     f->has_written_all = true;
@@ -265,8 +269,11 @@ take_write(struct route *r)
     /* Between two servers the keys do not matter, and finding some takes a question. */
     if (!has_cluster && !f->notes_keys && command_filter_knows_keys(&f->commands, r->item))
         return add_command(r);
-    if (!command_filter_each_key(
-            &f->commands, &move_side_link(f->from, 0)->address, r->item, note_key, r))
+    /* Each XREADGROUP causes an XGROUP, and the filter would ask the source for its key. */
+    if (is(r->item, "xgroup") && r->item->argc > 2)
+        note_key(r, r->item->argv[2]);
+    else if (!command_filter_each_key(
+                 &f->commands, &move_side_link(f->from, 0)->address, r->item, note_key, r))
         return move_fail_as(f->fault, f->commands.error);
     if (r->keys == 0)
         return take_keyless(r);
@@ -281,6 +288,9 @@ move_command_take(struct move_follow *f, unsigned shard, const struct item *item
 {
     struct route r = {.f = f, .source = shard, .item = item};
     int64_t db;
+    /* Redis sends this last at a shutdown, and resumes only from the very end after its restart. */
+    if (item->argc > 0 && is(item, "replconf"))
+        f->stored_ms = 0;
     if (item->argc == 0 || changes_nothing(item))
         return true;
     if (is(item, "select")) {

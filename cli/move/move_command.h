@@ -7,7 +7,7 @@
  *     RESTORE                       gets the payload that the target reads
  *     FUNCTION                      all libraries are copied: each source shard has the same command
  *     FLUSHDB, SWAPDB, FT.*         go as they are between two servers, unless a FLUSHDB would delete
- *                                   more than half of the target's keys
+ *                                   more than half of the target's keys without --pass-flushdb
  *     all others without keys       need a new copy
  *
  * Process: kvstash-cli. Fails: false, with the fault.

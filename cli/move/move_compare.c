@@ -21,7 +21,7 @@ enum verdict {
     SAME,
     UNKNOWN, /* the next pass compares the key again */
     DIFFERENT,
-    LOST,      /* the target may have expired it too early */
+    LOST,      /* the stream cannot keep it equal, so the pause copies it */
     SAME_HEAD, /* of two time series; their samples decide */
 };
 
@@ -78,6 +78,17 @@ digest_of(struct move_compare *c, const struct move_value *v, int64_t horizon_ms
             value_digest_of(&c->reader, &item, horizon_ms, digest));
 }
 
+static bool
+is_vector_set(const struct move_value *v)
+{
+    uint64_t id;
+    if (v->state != MOVE_VALUE_PRESENT || v->dump->len <= IMPORT_PAYLOAD_BYTES)
+        return false;
+    struct rdb_read r = rdb_read_of(v->dump->text, 1, v->dump->len);
+    return rdb_form_of_byte((uint8_t)v->dump->text[0], false) == RDB_FORM_MODULE_2 &&
+        rdb_read_length(&r, &id) && id == rdb_form_module_id("vectorset", RDB_MODULE_VERSION(id));
+}
+
 static enum verdict
 judge(struct move_compare *c, const struct move_value *from, const struct move_value *to,
     int64_t horizon_ms)
@@ -85,6 +96,8 @@ judge(struct move_compare *c, const struct move_value *from, const struct move_v
     struct value_digest ours, theirs;
     if (from->state == MOVE_VALUE_UNREAD || to->state == MOVE_VALUE_UNREAD)
         return UNKNOWN;
+    if (c->deadline_ms == 0 && c->f->from->product == MOVE_REDIS && is_vector_set(from))
+        return LOST;
     const bool has_both = is_there(from, horizon_ms) && is_there(to, horizon_ms);
     const bool same_time = !has_both || from->expires_ms == to->expires_ms;
     if (has_both && same_time && have_same_bytes(from->dump, to->dump))

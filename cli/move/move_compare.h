@@ -9,9 +9,10 @@
  *     move_compare_written   compares the keys that were written since the last pass
  *
  * Both compare type, expiry and contents (value_digest.h, move_series.h). A key that expires within
- * a second counts as absent. Redis and Valkey expire keys by their own clock, so as targets they may lose a key whose
- * time the source has just extended. Such keys are not counted as different, but copied again in the
- * pause.
+ * a second counts as absent. Redis and Valkey expire keys by their own clock, so as targets they may
+ * lose a key whose time the source has just extended. Such keys are not counted as different, but
+ * copied again in the pause. So is each vector set of a Redis, whose stream lacks a VADD that changes
+ * a present element.
  *
  * Process: kvstash-cli. Memory: the names of the keys that are written during a pass. Fails: false,
  * with the fault, which is final for a difference.
@@ -30,7 +31,7 @@ struct move_compare {
     uint64_t repaired;
     /* ---- own ---- */
     struct key_set differing; /* in this pass, unless they have been written */
-    struct key_set lost;      /* the target may have expired them too early */
+    struct key_set lost;      /* to be copied again in the pause */
     struct move_payload payload;
     struct rdb_value reader;
     int64_t skew_ms;     /* by which the clock of some server is ahead of this machine's */

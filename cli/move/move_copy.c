@@ -44,11 +44,12 @@ fail_as_target(struct copy *c, const char *sentence)
     return false;
 }
 
-/* A target without a record has accepted writes while the snapshots came. No file has those. */
+/* A target without a record has accepted writes while the snapshots came. */
 static bool
 is_still_empty(struct copy *c)
 {
-    if (c->verdict->keeps || move_rules_any(c->to->shard, move_side_count(c->to), MOVE_COPYING))
+    if (move_side_keys(c->to) > 0 ||
+        move_rules_any(c->to->shard, move_side_count(c->to), MOVE_COPYING))
         return true;
     return move_side_read(c->to) &&
         (move_side_keys(c->to) == 0 ||
@@ -64,7 +65,7 @@ is_large_enough(struct copy *c)
 {
     const char *kept = c->to->servers.kept;
     struct stat file;
-    if (!kept[0] || stat(kept, &file) != 0 ||
+    if (!c->verdict->may_be_emptied || !kept[0] || stat(kept, &file) != 0 ||
         (uint64_t)file.st_size <= c->loaded->total * SHRINK_MAX + SMALL_BYTES)
         return true;
     if (unlink(kept) == 0) /* each restart of a service would leave another one */
@@ -237,6 +238,7 @@ move_copy(struct move_follow *f, const struct move_verdict *v, bool *has_changed
     snprintf(c.keep_in, sizeof c.keep_in, "%s/", c.o.dir ? c.o.dir : ".");
     c.o.at.reply_ms = COPY_REPLY_MS;
     c.o.no_keep |= !v->keeps;
+    c.o.is_valkey = f->to->product == MOVE_VALKEY;
     c.o.yes = c.o.ignore_shards = true;
     c.o.replace = true;       /* each shard of a cluster has the same libraries */
     c.o.keeps_expired = true; /* the stream may give them more time, or deletes them */

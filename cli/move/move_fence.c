@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cli/plain.h"
+#include "cli/transfer/import_request.h"
 
 #define SETTING "min-replicas-to-write"
 #define FENCE_BASE 1000000000u
@@ -189,11 +190,15 @@ move_fence_lift_all(struct move_side *s)
 }
 
 static bool
-unblock(struct move_side *s, unsigned shard, const char *id, const char *line)
+unblock(struct buf *out, struct resp_arg id, const char *line)
 {
     const char *flags = strstr(line, " flags=");
     const bool is_blocked = flags && memchr(flags, 'b', 1 + strcspn(flags + 1, " "));
-    return !is_blocked || move_side_tell(s, shard, RESTORE_WORDS("CLIENT", "UNBLOCK", id, "ERROR"));
+    if (is_blocked)
+        link_request(out, 4,
+            (struct resp_arg[]){
+                import_text("CLIENT"), import_text("UNBLOCK"), id, import_text("ERROR")});
+    return is_blocked;
 }
 
 /* A kv-stash has ended these waits when it got its fence. */

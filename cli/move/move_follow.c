@@ -20,6 +20,7 @@
 #define ROUND_MS 10   /* at least so long from one round to the next, when it has caught up */
 #define STORE_MS 1000 /* an idle shard's position must stay in the backlog, and its time fresh */
 #define QUIET_MS 100
+#define CLOSING_MS 1000     /* a source that stops closes its stream so soon after its clients */
 #define AT_REST_MS 5000     /* redis-cli opens the next slot of a resharding sooner */
 #define SYNC_REPLY_MS 60000 /* the source sends an empty line each second until its snapshot */
 
@@ -280,7 +281,7 @@ copy_values(struct move_follow *f, struct move_value *values, size_t count)
 {
     bool ok = move_values_read(f->from, values, count, MOVE_VALUES_WHOLE);
     for (struct move_value *v = values; v < values + count; v++)
-        if (v->shard != MOVE_NOBODY)
+        if (v->state == MOVE_VALUE_UNREAD && v->shard != MOVE_NOBODY)
             v->shard = f->slots.importer[keyslot_of(v->key->name.data, v->key->name.len)];
     ok = ok && move_values_read(f->from, values, count, MOVE_VALUES_ASKING);
     for (struct move_value *v = values; v < values + count && ok; v++) {
@@ -351,13 +352,36 @@ commit_before_stale(struct move_follow *f)
     return false;
 }
 
+/* The target gets all that a lost source has sent. The source may never return, and after a restart it
+ * resumes only from the very end. The commands of a cluster are not safe without a survey, and a
+ * switch has no time for this. Returns false. */
+static bool
+drain(struct move_follow *f)
+{
+    struct move_stream *s = f->stream;
+    if (move_side_is_cluster(f->from) || f->notes_keys)
+        return false;
+    for (int ms = 0; ms < CLOSING_MS && slot_source_lives(&s->source); ms += ROUND_MS)
+        poll(NULL, 0, ROUND_MS);
+    s->end = slot_source_end(&s->source);
+    do {
+        if (!take_stream(f, 0))
+            return commit_before_stale(f);
+    } while (commit(f, true) && s->at.offset < s->end && !interrupt_seen());
+    return false;
+}
+
 bool
 move_follow_round(struct move_follow *f)
 {
     const bool was_by_command = is_by_command(f);
     const int64_t time_ms = f->record.time_ms;
     f->round_ms = clock_ms();
-    if (!move_may_go_on(f->fault) || !survey(f) || !check_rules(f))
+    if (!move_may_go_on(f->fault))
+        return false;
+    if (!survey(f))
+        return drain(f);
+    if (!check_rules(f))
         return false;
     for (unsigned i = 0; i < move_side_count(f->from); i++)
         if (!take_stream(f, i))

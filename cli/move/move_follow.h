@@ -43,10 +43,11 @@ struct move_follow {
     struct move_batch batch;
     struct key_set unread; /* keys whose values the next round copies */
     bool has_new_libraries;
-    bool lacks_rules;  /* a time series has lost them on its way, so the target needs a new copy */
-    bool is_caught_up; /* the last round has reached the end of all streams */
-    uint64_t writes;   /* commands that were sent to the target */
-    int64_t lag_ms;    /* the age of the copy when it last reached a goal */
+    bool lacks_rules; /* a time series has lost them on its way, so the target needs a new copy */
+    bool has_refused_flush; /* or another command without keys, which may be one */
+    bool is_caught_up;      /* the last round has reached the end of all streams */
+    uint64_t writes;        /* commands that were sent to the target */
+    int64_t lag_ms;         /* the age of the copy when it last reached a goal */
     int64_t goal_ms; /* wall clock of the survey that it is trying to reach; 0: it has reached it */
     /* ---- for a comparison ---- */
     bool notes_keys;
@@ -56,7 +57,8 @@ struct move_follow {
     struct command_filter commands;
     struct move_payload payload;
     bool has_flushed;            /* the batch has a FLUSHDB */
-    uint64_t unflushed_keys;     /* the most keys that the target has had before a FLUSHDB */
+    uint64_t unflushed_keys;     /* the most keys that the target has had before a recent FLUSHDB */
+    int64_t flushed_ms;          /* when the last one came */
     int64_t round_ms, stored_ms; /* when the last round began, and all shards last got a record */
     int64_t moved_ms;            /* with lacks_rules: when a slot was last seen moving */
     uint64_t target_map;

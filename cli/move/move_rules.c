@@ -42,16 +42,28 @@ has_fence_of(const struct move_shard *s, uint64_t move)
     return s->is_fenced && move != 0 && s->fence_tag == move % MOVE_FENCE_TAGS;
 }
 
-bool
-move_rules_switch_holds(
-    const struct move_shard *from, unsigned sources, const struct move_shard *to, unsigned targets)
+unsigned
+move_rules_count_fences(const struct move_facts *f)
 {
-    bool holds = move_rules_any(to, targets, MOVE_SWITCHING);
-    for (const struct move_shard *t = to; t < to + targets; t++)
-        holds &= t->record.state == MOVE_SWITCHING || t->record.state == MOVE_FOLLOWING;
-    for (const struct move_shard *s = from; s < from + sources; s++)
-        holds &= has_fence_of(s, to->record.move);
-    return holds;
+    unsigned fences = 0;
+    for (unsigned i = 0; i < f->sources; i++)
+        fences += has_fence_of(&f->from[i], move_of_target(f));
+    return fences;
+}
+
+/* A shard with `following` may have lost writes in a failover, together with `switching`. A Redis
+ * without record and keys may have restarted. */
+bool
+move_rules_switch_holds(const struct move_facts *f, bool is_kvstash)
+{
+    unsigned waiting = 0, released = 0;
+    for (const struct move_shard *t = f->to; t < f->to + f->targets; t++) {
+        waiting += t->record.state == MOVE_SWITCHING;
+        released += is_kvstash ? t->record.state == MOVE_SWITCHED
+                               : t->record.state == MOVE_NONE && t->keys > 0;
+    }
+    return waiting + released == f->targets &&
+        (waiting == 0 || move_rules_count_fences(f) == f->sources);
 }
 
 const char *
@@ -82,20 +94,19 @@ refusal_for_target(const struct move_facts *f, const struct move_shard *t)
 {
     if (f->run != 0 && is_target(t) && t->record.run > f->run)
         return "another kvstash-cli move has taken over the target";
-    if (f->replaces || is_target(t) || t->is_fenced)
+    /* --replace is for what the tool finds at its start, not for a switch that is forced later. */
+    if ((f->replaces && f->run == 0) || is_target(t) || t->is_fenced)
         return NULL;
     if (t->record.state == MOVE_SWITCHED)
         return "the target has been switched, and serves its own clients. To make it a copy again, "
                "use --replace, which keeps its keys in a file";
     if (t->keys > 0)
         return "the target has keys, and no move is under way there: check that --from and --to "
-               "are "
-               "not exchanged. Name an empty target, or use --replace, which keeps these keys in a "
-               "file";
+               "are not exchanged. Name an empty target, or use --replace, which keeps these keys "
+               "in a file";
     if (t->has_indexes && move_of_target(f) == 0) /* a cluster gives them to an emptied shard too */
         return "the target has search indexes, and the copy replaces them with the source's: "
-               "create "
-               "them after the switch, or use --replace";
+               "create them after the switch, or use --replace";
     return NULL;
 }
 
@@ -103,6 +114,17 @@ static bool
 contains(const struct move_position *end, const struct move_position *p)
 {
     return strcmp(end->id, p->id) == 0 && p->offset <= end->offset;
+}
+
+/* Does the source's history lack a position of this record? False if they cannot be compared. */
+static bool
+lacks_position(const struct move_facts *f, const struct move_record *r)
+{
+    for (unsigned i = 0; r->count == f->sources && i < r->count; i++)
+        if (!contains(&f->from[i].end, &r->position[i]) &&
+            !contains(&f->from[i].former_end, &r->position[i]))
+            return true;
+    return false;
 }
 
 /* NULL: this target shard can resume. */
@@ -117,10 +139,8 @@ reason_to_copy(const struct move_facts *f, const struct move_record *r)
         return "the tool was interrupted while it could not record a position";
     if (r->count != f->sources || r->map != f->map)
         return "slots have moved since the last position";
-    for (unsigned i = 0; i < r->count; i++)
-        if (!contains(&f->from[i].end, &r->position[i]) &&
-            !contains(&f->from[i].former_end, &r->position[i]))
-            return "the source has restarted, or has lost writes that the target has";
+    if (lacks_position(f, r))
+        return "the source has restarted, or has lost writes that the target has";
     return f->is_stale ? "the stream cannot bring the target up to date" : NULL;
 }
 
@@ -137,6 +157,7 @@ decide_copy(const struct move_facts *f, uint64_t move, const char *why)
             return (struct move_verdict){.why = "the target has a copy that was made with another "
                                                 "--from: name that source, or use --replace"};
         v.keeps |= is_whole && (t->keys > 0 || t->has_libraries || t->has_indexes);
+        v.may_be_emptied |= f->has_flushed || lacks_position(f, &t->record);
     }
     return v;
 }

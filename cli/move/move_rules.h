@@ -29,8 +29,9 @@ struct move_facts {
     uint64_t run;    /* of this tool; 0: it has not stored a record yet */
     uint64_t source; /* checksums, as in a record */
     uint64_t map;
-    bool replaces; /* --replace, until its copy has begun */
-    bool is_stale; /* the stream has shown that it cannot be followed */
+    bool replaces;    /* --replace, until its copy has begun */
+    bool is_stale;    /* the stream has shown that it cannot be followed */
+    bool has_flushed; /* the cause was a command that may have deleted all keys */
 };
 
 enum move_step { MOVE_STEP_REFUSE, MOVE_STEP_COPY, MOVE_STEP_RESUME };
@@ -39,6 +40,7 @@ struct move_verdict {
     enum move_step step;
     const char *why;     /* of a refusal, or of a copy that replaces an earlier one; else NULL */
     bool must_not_halve; /* COPY: the target's keys may be the only ones left (move_rules_halves) */
+    bool may_be_emptied; /* COPY: the source has restarted or flushed, so its bytes count too */
     bool keeps;          /* COPY: the target has whole data, which go into a file first */
     uint64_t move;       /* the number of the move that the target belongs to; 0: none */
 };
@@ -46,9 +48,11 @@ struct move_verdict {
 struct move_verdict move_rules_decide(const struct move_facts *f);
 /* Why this primary cannot be the source of the move with this number; NULL: it can. */
 const char *move_rules_refusal_for_source(const struct move_shard *s, uint64_t move);
-/* Has the target of an interrupted switch still all its shards, and the source still that fence? */
-bool move_rules_switch_holds(
-    const struct move_shard *from, unsigned sources, const struct move_shard *to, unsigned targets);
+/* How many shards of the source have the fence of the target's move? */
+unsigned move_rules_count_fences(const struct move_facts *f);
+/* May the tool finish an interrupted switch? Each shard of the target must have `switching`, or be
+ * released. Unless all are released, the source must still have its fence. */
+bool move_rules_switch_holds(const struct move_facts *f, bool is_kvstash);
 /* Has one of these shards a record in this state? */
 bool move_rules_any(const struct move_shard *shards, unsigned count, enum move_state state);
 /* Would a copy of so many keys in place of so many look like the loss of the source's data? */

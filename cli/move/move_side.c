@@ -193,26 +193,53 @@ move_side_put_record(struct move_side *s, unsigned shard, const struct move_reco
     return ok;
 }
 
+static bool
+tell_pipeline(struct move_side *s, unsigned shard, struct buf *out, size_t requests)
+{
+    struct link *link = move_side_link(s, shard);
+    bool ok = true;
+    if (requests > 0 && !link_send(link, out))
+        return move_fail_as(s->fault, link->error);
+    for (; requests > 0; requests--) {
+        struct resp_value *reply = link_read(link);
+        if (!reply)
+            return move_fail_as(s->fault, link->error);
+        if (reply->type == RESP_ERROR) {
+            restore_servers_fail(&s->servers, "%s has refused CLIENT: %.500s",
+                s->servers.all[shard].name, reply->text);
+            ok = move_fail_as(s->fault, s->servers.error);
+        }
+        resp_value_destroy(reply);
+    }
+    return ok;
+}
+
 bool
 move_side_each_client(struct move_side *s, unsigned shard, move_side_client_fn *fn)
 {
     struct resp_value *list = move_side_ask(
         s, shard, RESTORE_WORDS("CLIENT", "LIST", "TYPE", "normal"));
-    bool ok = list != NULL;
-    for (char *rest = ok ? list->text : NULL, id[24]; rest && ok;) {
+    struct buf out = {0};
+    size_t requests = 0;
+    for (char *rest = list ? list->text : NULL, id[24]; rest;) {
         const char *line = strsep(&rest, "\n");
-        ok = sscanf(line, "id=%23[0-9]", id) != 1 || fn(s, shard, id, line);
+        requests += sscanf(line, "id=%23[0-9]", id) == 1 && fn(&out, import_text(id), line);
     }
+    const bool ok = list && tell_pipeline(s, shard, &out, requests);
+    buf_destroy(&out);
     resp_value_destroy(list);
     return ok;
 }
 
 /* Redis runs nothing more of a client that it has killed, and spares the one that asks. */
 static bool
-kill_earlier_tool(struct move_side *s, unsigned shard, const char *id, const char *line)
+kill_earlier_tool(struct buf *out, struct resp_arg id, const char *line)
 {
-    return !strstr(line, " name=" MOVE_CLIENT_NAME " ") ||
-        move_side_tell(s, shard, RESTORE_WORDS("CLIENT", "KILL", "ID", id));
+    const bool is_tool = strstr(line, " name=" MOVE_CLIENT_NAME " ") != NULL;
+    if (is_tool)
+        link_request(out, 4,
+            (struct resp_arg[]){import_text("CLIENT"), import_text("KILL"), import_text("ID"), id});
+    return is_tool;
 }
 
 static bool
@@ -370,17 +397,21 @@ probe(struct move_side *s)
     return ok;
 }
 
-/* The fault is that of the first address, which the operator has named. */
+/* The fault is that of the first server that answers, or else of the first address. */
 static bool
 open_any(struct move_side *s, const char *list)
 {
+    bool has_answer = false;
     for (bool is_first = true; *list && move_may_go_on(s->fault); is_first = false) {
-        if (aim_at_next(s, &list) && probe(s) && restore_servers_open(&s->servers, &s->o))
+        const bool answers = aim_at_next(s, &list) && probe(s);
+        if (answers && restore_servers_open(&s->servers, &s->o))
             return true;
         const char *error = s->servers.error, *flags = strstr(error, " (-h"); /* move has others */
-        if (is_first)
-            move_fail(s->fault, MOVE_FAULT_PASSING, "the %s: %.*s", s->role,
+        if (is_first || (answers && !has_answer))
+            move_fail(s->fault, MOVE_FAULT_PASSING, "the %s%s: %.*s", s->role,
+                answers ? " answers, but leads to no primary" : "",
                 flags ? (int)(flags - error) : (int)strlen(error), error);
+        has_answer |= answers;
         move_side_close(s);
     }
     return false;

@@ -95,9 +95,9 @@ bool move_side_tell(struct move_side *s, unsigned shard, const char *const *word
 /* Where the shard's stream ends, after all writes that a client has seen. It fails on a replica. */
 bool move_side_ask_end(struct move_side *s, unsigned shard, struct move_position *end);
 
-/* `line` is the client's in CLIENT LIST. False stops the walk. */
-typedef bool move_side_client_fn(
-    struct move_side *s, unsigned shard, const char *id, const char *line);
+/* `line` is the client's in CLIENT LIST. True: it has appended one request. */
+typedef bool move_side_client_fn(struct buf *out, struct resp_arg id, const char *line);
+/* Sends these requests in one pipeline, because there may be thousands. */
 bool move_side_each_client(struct move_side *s, unsigned shard, move_side_client_fn *fn);
 
 /* Shuts out the connections of earlier tools. Read the records again afterwards. */

@@ -16,8 +16,6 @@
 
 #define FEW_KEYS 500u /* so many are compared in a few milliseconds */
 #define PASSES_MAX 20
-#define STILL_FENCED                                                                               \
-    "The source may refuse writes until a switch succeeds, or --to SOURCE --switch --force"
 
 /* Ends when a pass no longer shortens the next one by a quarter. */
 static bool
@@ -28,7 +26,7 @@ compare_while_serving(struct move_compare *c)
         return false;
     for (int pass = 0; pass < PASSES_MAX; pass++) {
         const size_t left = move_compare_left(c);
-        if (pass > 0 && (left <= FEW_KEYS || left > before - before / 4))
+        if (left <= FEW_KEYS || left > before - before / 4)
             break;
         before = left;
         if (!move_compare_written(c))
@@ -73,7 +71,7 @@ give_up(struct move_side *gate)
     end_pause(gate);
     const bool is_serving = move_fence_lift(gate);
     return move_fail(gate->fault, cause.kind, "%s. %s", cause.text,
-        is_serving ? "The source goes on" : STILL_FENCED);
+        is_serving ? "The source goes on" : MOVE_STILL_FENCED);
 }
 
 /* The gate is a second set of connections to the source. It pauses and fences, because a failed
@@ -137,27 +135,21 @@ begin_saves(struct move_side *s)
                 stderr, "kvstash-cli: warning: %s. Send BGSAVE there later\n", s->fault->text);
 }
 
-static bool
-change_states(struct move_side *to, enum move_state from, enum move_state state)
+static void
+complete(struct move_side *from, struct move_side *to)
 {
-    for (unsigned i = 0; i < move_side_count(to); i++) {
-        struct move_record *record = &to->shard[i].record;
-        if (record->state != from)
-            continue;
-        record->state = state;
-        if (!move_side_put_record(to, i, record))
-            return false;
-    }
-    return true;
+    move_fence_end_waits(from);
+    begin_saves(to);
+    if (from->product == MOVE_KVSTASH) /* the fence of Redis is not among its data */
+        begin_saves(from);
 }
 
-/* All shards get `switching` first, so that the decision stays known if this run dies too. */
 bool
-move_switch_finish(struct move_side *to)
+move_switch_finish(struct move_side *from, struct move_side *to)
 {
-    if (!change_states(to, MOVE_FOLLOWING, MOVE_SWITCHING) || !release_target(to))
+    if (!release_target(to))
         return false;
-    begin_saves(to);
+    complete(from, to);
     puts("switched: the interrupted switch is complete; point the clients to the target");
     return true;
 }
@@ -165,8 +157,16 @@ move_switch_finish(struct move_side *to)
 bool
 move_switch_take_back(struct move_side *to)
 {
-    fputs("a switch was interrupted, and its result no longer holds; following again\n", stderr);
-    return change_states(to, MOVE_SWITCHING, MOVE_FOLLOWING);
+    fputs("a switch was interrupted, and its result may no longer hold; beginning again\n", stderr);
+    for (unsigned i = 0; i < move_side_count(to); i++) {
+        struct move_record *record = &to->shard[i].record;
+        if (record->state != MOVE_SWITCHING)
+            continue;
+        record->state = MOVE_FOLLOWING;
+        if (!move_side_put_record(to, i, record))
+            return false;
+    }
+    return true;
 }
 
 static void
@@ -180,7 +180,8 @@ report(const struct move_compare *c, int64_t paused_ms)
                " values, such as Top-K sketches, were compared only by type and expiry\n",
             c->by_type);
     if (c->repaired > 0)
-        printf("%" PRIu64 " keys were copied again, because the target may have expired them\n",
+        printf("%" PRIu64 " keys were copied again: vector sets of Redis, or keys that the target "
+               "may have expired\n",
             c->repaired);
     printf("point the clients to the target; the source %s\n", move_fence_describe(c->f->from));
 }
@@ -213,27 +214,9 @@ hand_over(struct move_compare *c, struct move_side *gate, bool *is_decided)
     if (!ok)
         return false;
     const int64_t paused_ms = clock_ms() - begun_ms;
-    move_fence_end_waits(gate);
-    begin_saves(f->to);
-    if (gate->product == MOVE_KVSTASH) /* the fence of Redis is not among its data */
-        begin_saves(gate);
+    complete(gate, f->to);
     report(c, paused_ms);
     return true;
-}
-
-/* An interrupted switch may have left a fence. */
-static bool
-prepare(struct move_compare *c, struct move_side *gate)
-{
-    struct move_side *from = c->f->from;
-    if (compare_while_serving(c) && move_check_room(c->f->to) && open_gate(c->f, gate))
-        return true;
-    bool is_fenced = false;
-    for (unsigned i = 0; i < move_side_count(from); i++)
-        is_fenced |= from->shard[i].is_fenced;
-    if (is_fenced)
-        move_fail(from->fault, from->fault->kind, "%s. " STILL_FENCED, from->fault->text);
-    return false;
 }
 
 bool
@@ -242,7 +225,7 @@ move_switch(struct move_follow *f, bool *is_decided)
     struct move_compare c = {.f = f};
     struct move_side gate = {0};
     *is_decided = false;
-    bool ok = prepare(&c, &gate);
+    bool ok = compare_while_serving(&c) && move_check_room(f->to) && open_gate(f, &gate);
     /* A lost terminal must not leave both sides refusing writes. */
     const sighandler_t on_hangup = signal(SIGHUP, SIG_IGN);
     ok = ok && hand_over(&c, &gate, is_decided);

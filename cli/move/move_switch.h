@@ -18,10 +18,13 @@
 
 #include "cli/move/move_follow.h"
 
+#define MOVE_STILL_FENCED                                                                          \
+    "The source may refuse writes until a switch succeeds, or --to SOURCE --switch --force"
+
 /* The follower has caught up, and no slot moves. *is_decided is set at step 4. */
 bool move_switch(struct move_follow *f, bool *is_decided);
 /* Two ends for an interrupted switch, on a target that has been taken: step 5, or back before step 4. */
-bool move_switch_finish(struct move_side *to);
+bool move_switch_finish(struct move_side *from, struct move_side *to);
 bool move_switch_take_back(struct move_side *to);
 /* Lets clients write to this side without its source, and says how far its data reach. It also
  * lifts a fence. It refuses an incomplete copy. */

@@ -150,9 +150,13 @@ check_database(struct restore_servers *s, struct contents *c, uint64_t db)
         return true;
     c->last_db = db;
     snprintf(number, sizeof number, "%" PRIu64, db);
-    return restore_servers_tell(s, s->all, RESTORE_WORDS("SELECT", number)) ||
-        restore_servers_fail(
-            s, "the file has keys in database %s, which %s does not offer", number, s->all->name);
+    struct resp_value *reply = restore_servers_ask(s, s->all, RESTORE_WORDS("SELECT", number));
+    const bool ok = reply &&
+        (reply->type != RESP_ERROR ||
+            restore_servers_fail(s, "the file has keys in database %s, which %s does not offer",
+                number, s->all->name));
+    resp_value_destroy(reply);
+    return ok;
 }
 
 /* People edit and join JSON files. The server would reject the second key after the deletion. */

@@ -16,6 +16,9 @@
 #include "cli/link.h"
 #include "cli/progress.h"
 
+/* For REPLCONF version. Without it Valkey streams an old format, and fails at fields that expire. */
+#define FULL_COPY_VALKEY_VERSION "9.0.0"
+
 struct full_copy {
     bool resumes;    /* the reply was +CONTINUE, so only `id` is set */
     char id[41];     /* of the replication stream; "" after SYNC */

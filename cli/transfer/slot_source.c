@@ -19,7 +19,7 @@
 
 #define ACK_NS 1000000000LL /* the node gives a reader up that is silent for repl-timeout */
 #define LOOK_MS 100
-#define VALKEY_VERSION "9.0.0" /* whose snapshots are read */
+#define PROBE_MS 2000
 #define STEP (256u << 10)      /* bytes taken from the file at once */
 #define FREE_BYTES (16u << 20) /* so much is given back at once */
 
@@ -72,7 +72,7 @@ ask(struct slot_source *s, const struct slot_source_wish *wish)
     /* Without `eof` Redis writes the snapshot into its dump.rdb, even if it is to keep no files. */
     if (!configure(s, "capa", import_text("psync2")) ||
         (!wish->slots && !configure(s, "capa", import_text("eof"))) ||
-        (wish->is_valkey && !configure(s, "version", import_text(VALKEY_VERSION))) ||
+        (wish->is_valkey && !configure(s, "version", import_text(FULL_COPY_VALKEY_VERSION))) ||
         !(wish->slots ? name_slots(s, wish->slots)
                       : configure(s, "capa", import_text("kvstash-reader"))))
         return false;
@@ -94,7 +94,8 @@ receive_copy(struct slot_source *s, const struct slot_source_wish *wish, int fil
     if (!full_copy_await(&s->link, &copy))
         return lost(s);
     memcpy(s->id, copy.id, sizeof s->id);
-    atomic_store(&s->offset, copy.resumes ? wish->offset : copy.offset);
+    s->start = copy.resumes ? wish->offset : copy.offset;
+    atomic_store(&s->offset, s->start);
     s->cannot_resume = wish->id && !copy.resumes;
     if (copy.resumes != (wish->id != NULL))
         return fail(s, copy.resumes ? "it sent no snapshot" : "its backlog lacks the next writes");
@@ -106,6 +107,33 @@ receive_copy(struct slot_source *s, const struct slot_source_wish *wish, int fil
 
 /* ---- the thread that reads the stream -------------------------------------------------------- */
 
+/* After a failure, the next call connects again. */
+static bool
+is_shutting_down(struct slot_source *s)
+{
+    struct link_address address = s->link.address;
+    address.silence_ms = address.reply_ms = PROBE_MS;
+    struct resp_value *info = s->probe.fd >= 0 || link_open(&s->probe, &address)
+        ? link_command(
+              &s->probe, 2, (struct resp_arg[]){import_text("INFO"), import_text("server")})
+        : NULL;
+    const bool is_down = info && info->text && strstr(info->text, "\nshutdown_in_milliseconds:");
+    if (!info)
+        link_close(&s->probe);
+    resp_value_destroy(info);
+    return is_down;
+}
+
+/* At a shutdown Redis pauses its writers, and saves only when all replicas have confirmed the whole
+ * stream, or after ten seconds. Docker kills it by then. */
+static uint64_t
+offset_to_confirm(struct slot_source *s)
+{
+    if (!s->confirms_nothing)
+        return atomic_load(&s->offset);
+    return s->is_quiet && is_shutting_down(s) ? s->start + s->came : 1;
+}
+
 /* Tells the node how far this one is, and so that it lives. */
 static bool
 acknowledge(struct slot_source *s)
@@ -116,8 +144,7 @@ acknowledge(struct slot_source *s)
         return true;
     s->acked_ns = clock_ns();
     buf_init(&out);
-    int n = snprintf(
-        digits, sizeof digits, "%" PRIu64, s->confirms_nothing ? 0 : atomic_load(&s->offset));
+    int n = snprintf(digits, sizeof digits, "%" PRIu64, offset_to_confirm(s));
     link_request(&out, 3,
         (struct resp_arg[]){{.data = "REPLCONF", .len = 8}, {.data = "ACK", .len = 3},
             {.data = digits, .len = (size_t)n}});
@@ -133,7 +160,8 @@ receive(struct slot_source *s)
     struct pollfd p = {.fd = s->link.fd, .events = POLLIN};
     /* link_tls.c reads ahead: the socket says nothing of records that OpenSSL has taken already */
     bool waits = !s->link.tls || !SSL_has_pending(s->link.tls);
-    return (waits && poll(&p, 1, LOOK_MS) == 0) || link_receive(&s->link);
+    s->is_quiet = waits && poll(&p, 1, LOOK_MS) == 0;
+    return s->is_quiet || link_receive(&s->link);
 }
 
 static void
@@ -187,6 +215,7 @@ slot_source_open(struct slot_source *s, const struct link_address *node,
     /* Redis begins its stream at the first acknowledgement, so that is due at once. */
     *s = (struct slot_source){.acked_ns = clock_ns() - ACK_NS,
         .confirms_nothing = wish->confirms_nothing,
+        .probe.fd = -1,
         .file = changes};
     buf_init(&s->in);
     resp_parser_init(&s->parser);
@@ -206,6 +235,7 @@ slot_source_close(struct slot_source *s)
         atomic_store(&s->ends, true);
         shutdown(s->link.fd, SHUT_RDWR);
         pthread_join(s->thread, NULL);
+        link_close(&s->probe);
     }
     resp_parser_destroy(&s->parser);
     buf_destroy(&s->in);
@@ -249,6 +279,13 @@ slot_source_lives(struct slot_source *s)
     int why;
     await(s, 0, &why);
     return !why || explain(s, why);
+}
+
+uint64_t
+slot_source_end(struct slot_source *s)
+{
+    int why;
+    return s->start + s->taken + await(s, 0, &why);
 }
 
 bool

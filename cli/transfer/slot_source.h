@@ -27,15 +27,16 @@ struct slot_source_wish {
     const char *id;  /* not NULL: no copy, but the stream with this ID */
     uint64_t offset; /* after so many bytes */
     bool is_valkey;  /* the server is, so it must hear that its own format is read */
-    /* It acknowledges the offset 0. Otherwise Redis and Valkey would count it for WAIT, and FAILOVER
-     * could choose it. */
+    /* It acknowledges the offset 1, where no stream ends, unless the server is shutting down.
+     * Otherwise Redis and Valkey would count it for WAIT, and FAILOVER could choose it. */
     bool confirms_nothing;
     bool shows_progress;
 };
 
 struct slot_source {
-    char id[41];   /* of the stream */
-    struct buf in; /* of the stream, from the file */
+    char id[41];    /* of the stream */
+    uint64_t start; /* the offset of the file's first byte */
+    struct buf in;  /* of the stream, from the file */
     struct resp_parser parser;
     bool given;              /* a command that lies in `in` */
     bool multi;              /* between MULTI and EXEC */
@@ -48,6 +49,8 @@ struct slot_source {
     struct link link;
     int64_t acked_ns;
     bool confirms_nothing;
+    struct link probe; /* asks whether the server is shutting down */
+    bool is_quiet;     /* the last look has found nothing */
     int file;
 
     /* ---- of both ---- */
@@ -75,6 +78,8 @@ enum slot_source_result {
 enum slot_source_result slot_source_next(struct slot_source *s, struct item *item, int wait_ms);
 /* Has something come that slot_source_next has not given yet? */
 bool slot_source_has_more(struct slot_source *s);
+/* The offset after all that has come. It may lie within a command. */
+uint64_t slot_source_end(struct slot_source *s);
 /* Does the stream still come? False with s->error. */
 bool slot_source_lives(struct slot_source *s);
 

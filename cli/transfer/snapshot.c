@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "cli/transfer/full_copy.h"
+#include "cli/transfer/import_request.h"
 #include "cli/interrupt.h"
 #include "cli/transfer/library_set.h"
 #include "cli/nameless.h"
@@ -35,6 +36,7 @@
 struct snapshot {
     bool quiet;
     bool spares_disk; /* for a move: Redis must not leave the former data in its dump.rdb */
+    bool is_valkey;
     struct out_file out;
     struct primaries *primaries;
     struct file_map *parts; /* the snapshot of each primary */
@@ -56,14 +58,18 @@ fail(struct snapshot *s, const char *format, ...)
 /* With rdb-only the server does not count this client as a replica, and sends no stream.
  * redis-server refuses a SYNC that comes before it has sent the reply to REPLCONF. */
 static bool
-ask_for_copy(struct link *link, bool spares_disk)
+ask_for_copy(const struct snapshot *s, struct link *link)
 {
-    const char *replconf = spares_disk
-        ? "*5\r\n$8\r\nREPLCONF\r\n$8\r\nrdb-only\r\n$1\r\n1\r\n$4\r\ncapa\r\n$3\r\neof\r\n"
-        : "*3\r\n$8\r\nREPLCONF\r\n$8\r\nrdb-only\r\n$1\r\n1\r\n";
     static const char sync[] = "*1\r\n$4\r\nSYNC\r\n";
-    return link_send_bytes(link, replconf, strlen(replconf)) && link_receive(link) &&
+    const struct resp_arg words[] = {import_text("REPLCONF"), import_text("rdb-only"),
+        import_text("1"), import_text("capa"), import_text("eof"), import_text("version"),
+        import_text(FULL_COPY_VALKEY_VERSION)};
+    struct buf out = {0};
+    link_request(&out, !s->spares_disk ? 3 : s->is_valkey ? 7 : 5, words);
+    const bool ok = link_send(link, &out) && link_receive(link) &&
         link_send_bytes(link, sync, sizeof sync - 1);
+    buf_destroy(&out);
+    return ok;
 }
 
 static bool
@@ -72,8 +78,7 @@ download(struct snapshot *s, const struct link_address *address, int fd)
     struct link link;
     struct progress progress;
     struct full_copy copy;
-    bool ok = link_open(&link, address) && ask_for_copy(&link, s->spares_disk) &&
-        full_copy_await(&link, &copy);
+    bool ok = link_open(&link, address) && ask_for_copy(s, &link) && full_copy_await(&link, &copy);
     if (ok) {
         progress_begin(&progress, "snapshot", PROGRESS_BYTES, 0, copy.bytes, s->quiet);
         ok = full_copy_receive(&link, &copy, fd, &progress);
@@ -283,7 +288,8 @@ int
 snapshot_main(const struct tool_options *o, int count, char **paths)
 {
     struct link_address address = cli_address(&o->at);
-    struct snapshot s = {.quiet = o->quiet, .spares_disk = o->to != NULL};
+    struct snapshot s = {
+        .quiet = o->quiet, .spares_disk = o->to != NULL, .is_valkey = o->is_valkey};
     (void)count;
     address.silence_ms = SILENCE_MS;
     if (o->database != 0)

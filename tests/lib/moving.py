@@ -371,9 +371,9 @@ class Relay(socketserver.ThreadingTCPServer):
         self.server_close()
 
     def finish_request(self, request, client_address):
-        with socket.create_connection(("127.0.0.1", self.port)) as server:
-            other = {request: server, server: request}
-            with contextlib.suppress(ConnectionError):
+        with contextlib.suppress(ConnectionError):
+            with socket.create_connection(("127.0.0.1", self.port)) as server:
+                other = {request: server, server: request}
                 while part := (ready := select.select(list(other), [], [])[0][0]).recv(1 << 16):
                     if self.request in part and self.acts:
                         self.acts.pop()()

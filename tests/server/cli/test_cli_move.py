@@ -4,8 +4,10 @@ import contextlib
 import os
 import pathlib
 import re
+import signal
 import subprocess
 import sys
+import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import cluster  # noqa: E402
@@ -56,6 +58,22 @@ def fields_that_expire():
         for key in "h", 0, 1, 2:
             times = sides[-1].servers[0].command("HPEXPIRETIME", key, "FIELDS", 2, "a", "b")
             assert times == [4000000000000, -1]
+        moving.run(sides[-1], sides[0], "--switch", says="former data are kept")
+
+
+def vectors_that_redis_does_not_replicate():
+    """Its stream lacks a VADD that changes a present element."""
+    with moving.single(moving.peer("REDIS88")) as old, moving.single() as new:
+        source, target = old.servers[0], new.servers[0]
+        for key in "plain", "described":
+            assert source.command("VADD", key, "VALUES", 2, 1, 0, "e") == 1
+        with Tool(old, new) as tool:
+            tool.says("following: ")
+        assert source.command("VADD", "plain", "VALUES", 2, 0, 1, "e") == 0
+        assert source.command("VADD", "described", "VALUES", 2, 0, 1, "e", "SETATTR", "{}") == 0
+        moving.run(old, new, "--switch", says="2 keys were copied again")
+        assert [round(float(x)) for x in target.command("VEMB", "plain", "e")] == [0, 1]
+        assert target.command("VGETATTR", "described", "e") == b"{}"
 
 
 def groups_with_failovers():
@@ -199,6 +217,33 @@ def a_rule_outlasts_the_move_of_its_slot():
         assert len(target.command("TS.RANGE", "{r}sums", "-", "+")) == 10
 
 
+def a_series_without_rules_moves_without_a_copy():
+    """First its slot is open while the old shard still has it. Then the slot moves at once."""
+    with moving.kvstash_cluster(3) as old, moving.single() as new, Tool(old, new) as tool:
+        target, slot = new.servers[0], cluster.slot_of("s")
+        owner = moving.owner_of(old, slot)
+        other = next(n for n in old.servers if n is not owner)
+
+        def add_sample(time_ms):
+            assert old.ask("TS.ADD", "s", time_ms, 1) == time_ms
+            newest = "TS.GET", "s"
+            harness.wait_for("the sample", lambda: target.command(*newest) == old.ask(*newest))
+
+        tool.says("following: ")
+        add_sample(1)
+        assert other.ask("CLUSTER", "SETSLOT", slot, "IMPORTING", owner.id()) == "OK"
+        assert owner.ask("CLUSTER", "SETSLOT", slot, "MIGRATING", other.id()) == "OK"
+        add_sample(2)
+        harness.suspend(tool.process.pid)  # a redirection would count as a rule
+        for node in other, owner:
+            assert node.ask("CLUSTER", "SETSLOT", slot, "STABLE") == "OK"
+        moving.move_slots_at_once(old, slot, slot, other)
+        tool.process.send_signal(signal.SIGCONT)
+        add_sample(3)
+        time.sleep(6)  # a new copy would begin now
+        assert tool.process.poll() is None and "copying again" not in tool.output()
+
+
 def a_shard_comes_and_goes():
     """With the commands of docs/cluster.md, at the source of a move."""
     section = examples.read("cluster.md").split("## Add or remove a shard\n")[1].split("\n## ")[0]
@@ -260,6 +305,7 @@ def main():
     for case in (
         redis_and_group,
         fields_that_expire,
+        vectors_that_redis_does_not_replicate,
         groups_with_failovers,
         redis_cluster_and_cluster,
         valkey_cluster_and_server,
@@ -268,6 +314,7 @@ def main():
         slots_move_in_redis,
         slots_move_in_kvstash,
         a_rule_outlasts_the_move_of_its_slot,
+        a_series_without_rules_moves_without_a_copy,
         a_shard_comes_and_goes,
         tls_and_logins,
     ):

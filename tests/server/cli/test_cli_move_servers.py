@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """kvstash-cli move between single servers: the copy, the stream, the checks, the switch."""
+import contextlib
 import os
 import signal
 import subprocess
@@ -74,7 +75,6 @@ def target_serves_only_reads():
         assert "BEGIN" in target.command("KVSTASH", "MOVE-RECORD", "").text
         assert target.command("EVAL", "return redis.call('LLEN', 'jobs')", 0) == 1
         assert target.command("FUNCTION", "LIST") == [] and target.command("DBSIZE") == 1
-        assert source.command("WAIT", 1, 10) == 0, "the tool is no replica"
         tool.process.terminate()
         tool.ends(0, "stopped")
         assert target.info()["move_read_only"] == "1"
@@ -212,10 +212,35 @@ def flushes_leave_half_of_the_keys():
         assert len(target.info("keyspace")) == 4
 
 
+def routine_flushes_need_no_copy():
+    """Small ones after the data have shrunk, and with an option large ones."""
+    with single() as old, single() as new, Tool(old, new) as tool, old.servers[0].connect() as c:
+        target = new.servers[0]
+
+        def flush_cache(keys, mark):
+            fills = [("SET", n, 1) for n in range(keys)]
+            c.pipeline([("SELECT", 1), *fills, ("FLUSHDB",), ("SELECT", 0), ("SET", "mark", mark)])
+            has(target, "GET", "mark", value=mark)
+
+        tool.says("following: ")
+        c.pipeline([("SET", n, 1) for n in range(100)])
+        flush_cache(1, b"first")
+        assert c.command("DEL", *range(90)) == 90
+        time.sleep(21)  # the next flush no longer counts together with the last
+        flush_cache(1, b"second")
+        tool.kill()
+        tool.start("--pass-flushdb")
+        flush_cache(100, b"third")
+        assert "copying again" not in tool.output()
+        assert c.command("FLUSHALL") == "OK"
+        tool.ends(1, "the source has only 0 keys")
+
+
 def early_writes_to_the_target_are_not_deleted(program):
-    """They come after the tool has found the target empty."""
+    """They come after the tool has found the target without keys."""
     with single(REDIS, "--repl-diskless-sync-delay", 600) as old, single(program) as new:
         source, target = old.servers[0], new.servers[0]
+        assert target.command("FUNCTION", "LOAD", moving.LIBRARY % 1) == b"shop"
         with Tool(old, new) as tool:
             tool.says("copying ")
             assert target.command("SET", "early", 1) == "OK"
@@ -231,12 +256,16 @@ def two_primaries_are_no_side():
         both = moving.Side([one, two], names_all=True)
         for ends in (both, other), (other, both):
             moving.run(*ends, status=3, says="lead to two primaries")
+        moving.run(None, both, "--switch", "--force", status=3, says="lead to two primaries")
         assert two.command("REPLICAOF", "127.0.0.1", one.port) == "OK"
         harness.wait_for("a link", lambda: two.info()["master_link_status"] == "up")
         with Tool(both, other) as tool:
             tool.says("following: ")
             tool.kill()
             assert two.command("REPLICAOF", "NO", "ONE") == "OK"
+            tool.start()
+            tool.says("lead to two primaries")
+            tool.kill()
             tool.start("--switch")
             tool.says("lead to two primaries")
             assert one.command("SET", "a", 1) == "OK"
@@ -376,23 +405,147 @@ def an_emptied_source_is_noticed(flush):
         assert target.command("LLEN", "jobs") == 2000 and not tool.kept()
 
 
-def the_tool_is_no_replica_of_redis():
+def a_queue_that_was_worked_off_is_no_loss():
+    """The source has neither restarted nor flushed, but its backlog is too short."""
+    with single(REDIS, "--repl-backlog-size", "16kb") as old, single() as new:
+        source = old.servers[0]
+        jobs = [os.urandom(100) for _ in range(2000)]
+        assert source.command("RPUSH", "jobs", *jobs) == 2000
+        with Tool(old, new) as tool:
+            tool.says("following: ")
+            tool.kill()
+            for _ in range(3):
+                source.command("RPUSH", "jobs", *jobs)
+                assert source.command("LTRIM", "jobs", 0, 0) == "OK"
+            tool.start()
+            tool.says("copying again: ")
+            tool.says("following: ")
+
+
+def the_tool_is_no_replica(program):
     """FAILOVER and WAIT look for one that has acknowledged all writes."""
-    with single(REDIS) as old, single() as new, Tool(old, new) as tool:
+    with single(program) as old, single() as new, Tool(old, new) as tool:
         tool.says("following: ")
         with old.servers[0].connect() as c:
+            if program:  # its stream is still empty
+                harness.wait_for("a replica", lambda: c.command("FAILOVER", "TIMEOUT", 500) == "OK")
             assert c.pipeline([("SET", "a", 1), ("WAIT", 1, 2500)]) == ["OK", 0]
         has(new.servers[0], "GET", "a", value=b"1")
+
+
+def redis_stops_without_waiting_for_the_tool():
+    """It waits for replicas before it saves, and a supervisor would kill it meanwhile. The tool is
+    busy with a target that does not answer."""
+    with single(REDIS, "--shutdown-timeout", 3600) as old, single() as new:
+        source, target = old.servers[0], new.servers[0]
+        assert source.command("SET", "a", 1) == "OK"
+        has_stopped = []
+
+        def stop_source():
+            source.process.terminate()
+            has_stopped.append(source.process.wait(60) == 0)
+
+        with moving.Relay(new, b"CLEAR", stop_source) as relay, Tool(old, relay) as tool:
+            tool.says("copied 1 keys")
+        assert has_stopped == [True] and target.command("GET", "a") == b"1"
+
+
+def the_last_writes_of_a_lost_source_arrive():
+    """The tool learns of the loss before it has applied them. They fill several batches."""
+    with single(REDIS) as old, single() as new, Tool(old, new) as tool:
+        source = old.servers[0]
+        tool.says("following: ")
+        assert source.command("SET", "n", 0) == "OK"
+        has(new.servers[0], "GET", "n", value=b"0")  # Redis has begun its stream
+        harness.suspend(tool.process.pid)
+        with source.connect() as c:
+            assert c.pipeline([("INCR", "n")] * 2500)[-1] == 2500
+        assert source.command("CONFIG", "SET", "shutdown-timeout", 0) == "OK"
+        source.stop()
+        tool.process.send_signal(signal.SIGCONT)
+        tool.says("trying again")
+        assert new.servers[0].command("GET", "n") == b"2500"
+
+
+def consumers_cost_no_questions():
+    """The source may be far away, so a question for each write would limit their rate."""
+    with single(REDIS) as old, single() as new, Tool(old, new) as tool:
+        source = old.servers[0]
+        tool.says("following: ")
+        moving.fill(old, 3)
+        moving.expect_equal(old, new)
+        assert "cmdstat_command|getkeys" not in source.info("commandstats")
+
+
+def a_switch_does_not_wait_for_ever():
+    """Nobody would be there to point the clients when the target returns. A follower waits."""
+    with single() as old, single() as new, single() as site, Tool(old, site) as follower:
+        follower.says("following: ")
+        site.servers[0].stop()
+        with moving.Relay(new, b"TIME\r\n", new.servers[0].stop) as relay:
+            moving.run(old, relay, "--switch", status=1, says="gives up a minute after")
+        assert old.servers[0].command("SET", "a", 1) == "OK" and follower.process.poll() is None
+
+
+def a_side_without_a_primary_is_named_so():
+    with single(REDIS) as lost, single(REDIS) as rest:
+        side = moving.Side(lost.servers + rest.servers, names_all=True)
+        assert rest.servers[0].command("REPLICAOF", "127.0.0.1", lost.servers[0].port) == "OK"
+        lost.servers[0].stop()
+        moving.run(None, side, "--switch", "--force", status=3, says="leads to no primary")
+
+
+def a_lost_connection_is_no_missing_database(program):
+    with single() as old, single(program) as new:
+        assert old.servers[0].command("SET", "a", 1) == "OK"
+        assert old.servers[0].command("MOVE", "a", 5) == 1
+
+        def cut():
+            new.servers[0].command("CLIENT", "KILL", "TYPE", "normal")
+
+        with moving.Relay(new, b"SELECT\r\n$1\r\n5", cut) as relay:
+            moving.run(old, relay, status=3, says="Connection to")
+
+
+def a_finished_switch_ends_the_waits():
+    """The first tool dies when it has decided. The second sends one pipeline for all clients."""
+    with single(REDIS) as old, single() as new, contextlib.ExitStack() as stack:
+        workers = [stack.enter_context(old.servers[0].connect()) for _ in range(2)]
+        for worker in workers:
+            worker.send_raw(harness.encode("BRPOP", "jobs", 0))
+        die_at_the_decision(old, new)
+        with moving.Relay(old, b"ERROR\r\n*4\r\n", lambda: None) as relay:
+            moving.run(relay, new, "--switch", says="the interrupted switch is complete")
+            assert not relay.acts
+        assert all(worker.read().text.startswith("UNBLOCKED") for worker in workers)
+
+
+def a_twin_of_the_target_cannot_claim_the_fence():
+    """It has the target's record, as after a start from the target's backup."""
+    with single() as old, single() as new, single() as twin:
+        with Tool(old, new) as tool:
+            tool.says("following: ")
+        record = new.servers[0].command("KVSTASH", "MOVE", "GET")
+        with twin.servers[0].connect() as c:
+            steps = ("KVSTASH", "MOVE", "BEGIN"), ("KVSTASH", "MOVE-RECORD", record)
+            assert c.pipeline(steps) == ["OK", "OK"]
+        moving.run(old, new, "--switch", says="none differs")
+        moving.run(old, twin, "--switch", status=1, says="already moved the writes away")
+
+
+def die_at_the_decision(old, new):
+    with moving.Relay(new, b"-- switching", lambda: tool.process.kill()) as relay:
+        with Tool(old, relay, "--switch") as tool:
+            tool.process.wait(harness.WAIT_S)
+    target = new.servers[0]
+    harness.wait_for("it", lambda: b"-- switching" in target.command("KVSTASH", "MOVE", "GET"))
 
 
 def a_switch_without_its_fence_begins_again(program):
     """The tool dies when it has decided, and the operator lets the source go on."""
     with single(program) as old, single() as new:
-        with moving.Relay(new, b"-- switching", lambda: tool.process.kill()) as relay:
-            with Tool(old, relay, "--switch") as tool:
-                tool.process.wait(harness.WAIT_S)
+        die_at_the_decision(old, new)
         source, target = old.servers[0], new.servers[0]
-        harness.wait_for("it", lambda: b"-- switching" in target.command("KVSTASH", "MOVE", "GET"))
         said = moving.run(None, old, "--switch", "--force")
         assert ("send CONFIG REWRITE" in said) == (program is not None), said
         assert source.command("INCR", "n") == 1
@@ -559,7 +712,8 @@ def an_interrupted_switch_is_finished(state):
         assert all(moving.is_error(s.command("INCR", "n")) for s in (source, target))
         moving.run(old, third, "--switch", status=1, says="already moved the writes away")
         moving.run(new, old, "--switch", status=1, says="itself the target")
-        moving.run(old, new, "--switch", says="switched: ")
+        said = moving.run(old, new, "--switch", says="switched: ")
+        assert ("a switch has not finished" in said) == (state == b"following"), said
         assert target.command("INCR", "n") == int(source.command("GET", "n")) + 1
         assert moving.is_error(source.command("INCR", "n"))
 
@@ -635,6 +789,7 @@ def main():
         (late_extension, REDIS),
         (copies_again_and_keeps,),
         (flushes_leave_half_of_the_keys,),
+        (routine_flushes_need_no_copy,),
         (early_writes_to_the_target_are_not_deleted, None),
         (early_writes_to_the_target_are_not_deleted, REDIS),
         (two_primaries_are_no_side,),
@@ -651,7 +806,18 @@ def main():
         (a_full_target_is_not_switched,),
         (an_emptied_source_is_noticed, "WIPE"),
         (an_emptied_source_is_noticed, "FLUSHDB"),
-        (the_tool_is_no_replica_of_redis,),
+        (a_queue_that_was_worked_off_is_no_loss,),
+        (the_tool_is_no_replica, None),
+        (the_tool_is_no_replica, REDIS),
+        (redis_stops_without_waiting_for_the_tool,),
+        (the_last_writes_of_a_lost_source_arrive,),
+        (consumers_cost_no_questions,),
+        (a_switch_does_not_wait_for_ever,),
+        (a_side_without_a_primary_is_named_so,),
+        (a_lost_connection_is_no_missing_database, None),
+        (a_lost_connection_is_no_missing_database, REDIS),
+        (a_finished_switch_ends_the_waits,),
+        (a_twin_of_the_target_cannot_claim_the_fence,),
         (a_switch_without_its_fence_begins_again, None),
         (a_switch_without_its_fence_begins_again, REDIS),
         (modules_are_compared,),

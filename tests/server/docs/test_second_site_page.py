@@ -133,7 +133,7 @@ def a_backup_is_proven():
         assert re.fullmatch(r"kvstash_backup_timestamp_seconds \d+\n", metric)
         whole = run("age -d -i backup.key %s" % upload).stdout
         assert b"plain text" in whole
-        for broken in b"", whole[:-1], whole[:20], whole.replace(b"plain", b"plane"):
+        for broken in b"", b"# oops\n", whole[:-1], whole[:20], whole.replace(b"plain", b"plane"):
             assert run("kvstash-cli check -", input=broken).returncode == 1, broken
         assert b"store it in a file" in run("kvstash-cli check --fix - 2>&1", input=whole).stdout
 

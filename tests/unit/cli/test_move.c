@@ -75,7 +75,7 @@ Test(move, any_doubt_costs_a_copy_that_keeps_the_data)
         from.end.offset = doubt == 4 ? 199 : 300;
         const struct move_verdict v = move_rules_decide(&facts);
         cr_assert(v.step == MOVE_STEP_COPY && v.why && v.keeps && v.must_not_halve, "%d", doubt);
-        cr_assert(v.move == MOVE);
+        cr_assert(v.move == MOVE && v.may_be_emptied == (doubt == 4));
     }
     to[0].record.state = MOVE_COPYING;
     cr_assert(!move_rules_decide(&facts).keeps, "a part of a copy is worth no file");
@@ -99,6 +99,43 @@ Test(move, a_switched_shard_without_keys_refuses_the_stream, .init = follow)
     facts.replaces = true;
     from.record.state = MOVE_SWITCHED;
     cr_assert(step() == MOVE_STEP_COPY);
+}
+
+Test(move, replace_spares_a_target_that_is_switched_while_the_tool_waits, .init = follow)
+{
+    facts.replaces = true;
+    facts.run = 50;
+    cr_assert(step() == MOVE_STEP_COPY);
+    for (int is_kvstash = 0; is_kvstash < 2; is_kvstash++) {
+        to[0].record = (struct move_record){.state = is_kvstash ? MOVE_SWITCHED : MOVE_NONE};
+        cr_assert(step() == MOVE_STEP_REFUSE);
+    }
+}
+
+Test(move, a_switch_is_finished_only_if_no_shard_may_have_lost_writes, .init = follow)
+{
+    static const struct {
+        enum move_state first, second;
+        uint64_t keys; /* of the first */
+        bool is_kvstash, is_fenced, holds;
+    } cases[] = {{MOVE_SWITCHING, MOVE_SWITCHING, 5, true, true, true},
+        {MOVE_SWITCHING, MOVE_SWITCHING, 5, true, false, false},
+        {MOVE_SWITCHING, MOVE_FOLLOWING, 5, true, true, false},
+        {MOVE_SWITCHED, MOVE_SWITCHING, 0, true, true, true},
+        {MOVE_SWITCHED, MOVE_SWITCHING, 5, true, false, false},
+        {MOVE_SWITCHED, MOVE_SWITCHED, 5, true, true, true},
+        {MOVE_SWITCHED, MOVE_FOLLOWING, 5, true, true, false},
+        {MOVE_SWITCHED, MOVE_NONE, 5, true, true, false},
+        {MOVE_NONE, MOVE_SWITCHING, 5, false, true, true},
+        {MOVE_NONE, MOVE_SWITCHING, 0, false, true, false}};
+    from.fence_tag = MOVE % MOVE_FENCE_TAGS;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        to[0].record.state = cases[i].first;
+        to[0].keys = cases[i].keys;
+        to[1].record.state = cases[i].second;
+        from.is_fenced = cases[i].is_fenced;
+        cr_assert(move_rules_switch_holds(&facts, cases[i].is_kvstash) == cases[i].holds, "%zu", i);
+    }
 }
 
 Test(move, a_fence_counts_only_for_its_own_move, .init = follow)
