@@ -262,7 +262,8 @@ def without_sharing():
 
 # ---- at each store -----------------------------------------------------------------------------
 
-LARGE = bytes(random.Random(SEED).randbytes(100000))  # sent from where it lies (worker/early_reply.h)
+# The worker sends it from where it lies (worker/early_reply.h).
+LARGE = bytes(random.Random(SEED).randbytes(100000))
 BATCH = [
     ["GET", "large"], ["GET", "large"],
     ["INCR", "n"], ["SELECT", "1"], ["INCR", "n"], ["CLIENT", "SETNAME", "me"], ["GET", "n"],
