@@ -40,15 +40,15 @@ struct move {
     struct move_fault fault;
     struct move_side from, to;
     struct move_follow follow;
+    uint64_t number;   /* random; for a move that it begins, and for a fence that it sets */
     uint64_t run;      /* in its records; 0: it has stored none */
     bool has_begun;    /* the checks have passed, so a passing fault causes another attempt */
     bool has_copied;   /* a copy has changed the target, so --replace is spent */
     bool is_stale;     /* the next attempt must copy */
-    bool has_flushed;  /* the source has, and that is why */
     bool is_decided;   /* it has begun to store `switching` */
     bool has_warned;   /* of the fence that an interrupted switch has left */
     bool has_followed; /* in this attempt */
-    int64_t failed_ms; /* when the first attempt failed; 0: none has */
+    int64_t failed_ms; /* when the minute of a switch began; 0: no attempt has failed */
     int64_t shown_ms;
     char stale[sizeof((struct move_fault *)0)->text]; /* why it must copy */
 };
@@ -129,11 +129,11 @@ facts_of(const struct move *m)
         .sources = move_side_count(&m->from),
         .targets = move_side_count(&m->to),
         .run = m->run,
+        .number = m->number,
         .source = source_checksum(m),
         .map = m->follow.record.map,
         .replaces = m->o->replace && !m->has_copied,
-        .is_stale = m->is_stale,
-        .has_flushed = m->is_stale && m->has_flushed};
+        .is_stale = m->is_stale};
 }
 
 static bool
@@ -158,15 +158,11 @@ check(struct move *m)
             (!m->o->switches || move_fence_is_possible(&m->from)));
 }
 
-/* Names this run and its move for the records. A server that has started from the target's backup has
- * the same number, and must not take a later fence for its own. So a new tool draws another one, unless
- * the source has its fence already. */
+/* Names this run and its move for the records. */
 static bool
 name_run(struct move *m, const struct move_verdict *v)
 {
-    const struct move_facts facts = facts_of(m);
     struct move_record *r = &m->follow.record;
-    r->move = m->run != 0 || move_rules_count_fences(&facts) > 0 ? v->move : 0;
     r->run = m->run ? m->run : (uint64_t)clock_wall_ms();
     r->time_ms = INT64_MAX;
     for (const struct move_shard *s = m->to.shard; s < m->to.shard + move_side_count(&m->to); s++) {
@@ -175,9 +171,10 @@ name_run(struct move *m, const struct move_verdict *v)
     }
     m->run = r->run;
     r->source = source_checksum(m);
-    if (r->move == 0 && getrandom(&r->move, sizeof r->move, 0) != sizeof r->move)
+    if (m->number == 0 && getrandom(&m->number, sizeof m->number, 0) != sizeof m->number)
         return move_fail(&m->fault, MOVE_FAULT_FINAL, "cannot get random bytes from the kernel");
-    r->move = MAX(r->move & INT64_MAX, 1);
+    m->number = MAX(m->number & INT64_MAX, 1);
+    r->move = v->move != 0 ? v->move : m->number;
     return true;
 }
 
@@ -267,14 +264,16 @@ attempt(struct move *m)
         if (!move_switch_take_back(&m->to))
             return false;
     }
-    return begin(m) && follow(m) && move_switch(&m->follow, &m->is_decided);
+    return begin(m) && follow(m) && move_switch(&m->follow, m->number, &m->is_decided);
 }
 
-/* A switch must not fence the source hours later, when nobody is there to point the clients. */
+/* A switch must not fence the source hours later, when nobody is there to point the clients. After
+ * its decision the source refuses writes, so the minute begins again. */
 static bool
 is_patient(struct move *m)
 {
-    m->failed_ms = m->failed_ms != 0 ? m->failed_ms : clock_ms();
+    if (m->failed_ms == 0 || (m->has_followed && m->is_decided))
+        m->failed_ms = clock_ms();
     return !m->o->switches || clock_ms() - m->failed_ms < PATIENCE_MS ||
         move_fail(&m->fault, MOVE_FAULT_FINAL,
             "%s. A switch gives up a minute after its first fault: run the same command again",
@@ -288,7 +287,6 @@ attempt_until_final(struct move *m)
     for (int wait_ms = FIRST_WAIT_MS;; wait_ms = MIN(2 * wait_ms, LAST_WAIT_MS)) {
         m->has_followed = false;
         const bool is_switched = attempt(m);
-        const bool has_flushed = m->follow.has_refused_flush;
         move_follow_close(&m->follow);
         move_side_close(&m->from);
         move_side_close(&m->to);
@@ -297,7 +295,6 @@ attempt_until_final(struct move *m)
             return is_switched;
         if (m->fault.kind == MOVE_FAULT_STALE) {
             m->is_stale = true;
-            m->has_flushed = has_flushed;
             memcpy(m->stale, m->fault.text, sizeof m->stale);
         } else if (m->has_followed || strcmp(said, m->fault.text) != 0) {
             plain_printf(stderr, "kvstash-cli: %s; trying again\n%s", m->fault.text,

@@ -115,6 +115,10 @@ move_command_copy_libraries(struct move_follow *f)
             f->from, s, RESTORE_WORDS("FUNCTION", "LIST", "WITHCODE"));
         if (!list)
             return false;
+        if (list->type != RESP_ARRAY) { /* the late reply to an earlier question */
+            resp_value_destroy(list);
+            return move_fail(f->fault, MOVE_FAULT_PASSING, "the source has answered too late");
+        }
         for (unsigned t = 0; t < targets; t++)
             load_libraries(f, t, list);
         resp_value_destroy(list);
@@ -241,7 +245,6 @@ take_keyless(const struct route *r)
     if (is_sent && is(r->item, "flushdb") && !f->to->o.pass_flushdb &&
         !((f->batch.in_transaction || move_follow_store(f)) && judge_flush(r, &is_sent)))
         return false;
-    f->has_refused_flush = !is_sent;
     if (!is_sent)
         return refuse(r, MOVE_FAULT_STALE, "");
     f->has_written_all = true;

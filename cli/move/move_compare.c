@@ -96,7 +96,8 @@ judge(struct move_compare *c, const struct move_value *from, const struct move_v
     struct value_digest ours, theirs;
     if (from->state == MOVE_VALUE_UNREAD || to->state == MOVE_VALUE_UNREAD)
         return UNKNOWN;
-    if (c->deadline_ms == 0 && c->f->from->product == MOVE_REDIS && is_vector_set(from))
+    if (c->f->from->product == MOVE_REDIS && is_vector_set(from) &&
+        !key_set_has(&c->copied, from->key->db, from->key->name))
         return LOST;
     const bool has_both = is_there(from, horizon_ms) && is_there(to, horizon_ms);
     const bool same_time = !has_both || from->expires_ms == to->expires_ms;
@@ -339,8 +340,10 @@ repair(struct move_compare *c)
         return true;
     if (!move_compare_catch_up(c))
         return false;
+    f->pause_ends_ms = c->deadline_ms;
     c->repaired += key_set_count(&c->lost);
     for (struct set_key *key; (key = key_set_take(&c->lost)); free(key)) {
+        key_set_add(&c->copied, key->db, key->name);
         key_set_add(&f->unread, key->db, key->name);
         key_set_add(&f->written, key->db, key->name);
     }
@@ -378,6 +381,8 @@ void
 move_compare_end(struct move_compare *c)
 {
     c->f->notes_keys = false;
+    c->f->pause_ends_ms = 0;
+    key_set_clear(&c->copied);
     key_set_clear(&c->f->written);
     key_set_clear(&c->differing);
     key_set_clear(&c->lost);

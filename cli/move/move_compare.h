@@ -32,6 +32,7 @@ struct move_compare {
     /* ---- own ---- */
     struct key_set differing; /* in this pass, unless they have been written */
     struct key_set lost;      /* to be copied again in the pause */
+    struct key_set copied;    /* in the pause */
     struct move_payload payload;
     struct rdb_value reader;
     int64_t skew_ms;     /* by which the clock of some server is ahead of this machine's */

@@ -65,7 +65,7 @@ is_large_enough(struct copy *c)
 {
     const char *kept = c->to->servers.kept;
     struct stat file;
-    if (!c->verdict->may_be_emptied || !kept[0] || stat(kept, &file) != 0 ||
+    if (!kept[0] || stat(kept, &file) != 0 ||
         (uint64_t)file.st_size <= c->loaded->total * SHRINK_MAX + SMALL_BYTES)
         return true;
     if (unlink(kept) == 0) /* each restart of a service would leave another one */

@@ -224,6 +224,7 @@ take_next(struct move_follow *f, unsigned shard)
     enum slot_source_result got = SLOT_SOURCE_QUIET;
     for (int ms = 0; got == SLOT_SOURCE_QUIET && ms < MOVE_REPLY_MS; ms += QUIET_MS)
         got = slot_source_next(&s->source, &item, QUIET_MS);
+    f->has_lost_stream = got != SLOT_SOURCE_COMMAND;
     if (got == SLOT_SOURCE_QUIET)
         return move_fail(f->fault, MOVE_FAULT_PASSING, "the stream of %s stands still",
             f->from->servers.all[shard].name);
@@ -284,6 +285,9 @@ copy_values(struct move_follow *f, struct move_value *values, size_t count)
         if (v->state == MOVE_VALUE_UNREAD && v->shard != MOVE_NOBODY)
             v->shard = f->slots.importer[keyslot_of(v->key->name.data, v->key->name.len)];
     ok = ok && move_values_read(f->from, values, count, MOVE_VALUES_ASKING);
+    /* After the pause a value may have writes that the stream will bring again. */
+    if (f->pause_ends_ms != 0 && clock_ms() >= f->pause_ends_ms)
+        return move_fail(f->fault, MOVE_FAULT_FINAL, "the pause has run out");
     for (struct move_value *v = values; v < values + count && ok; v++) {
         if (v->state != MOVE_VALUE_UNREAD) {
             ok = note_rules(f, v) && move_command_put_value(f, v);
@@ -341,12 +345,15 @@ note_progress(struct move_follow *f)
     }
 }
 
-/* The writes before a flush must reach the target: it may be switched, or kept in a file. */
+/* The writes before a flush or the stream's end must reach the target: it may be switched, or kept in a
+ * file. A lost source cannot tell its libraries. Returns false. */
 static bool
-commit_before_stale(struct move_follow *f)
+commit_before_fault(struct move_follow *f)
 {
     const struct move_fault cause = *f->fault;
-    if (cause.kind == MOVE_FAULT_STALE && !f->batch.in_transaction)
+    const bool is_end = f->has_lost_stream && !move_side_is_cluster(f->from) &&
+        !f->has_new_libraries;
+    if ((cause.kind == MOVE_FAULT_STALE || is_end) && !f->batch.in_transaction)
         commit(f, false);
     *f->fault = cause;
     return false;
@@ -366,7 +373,9 @@ drain(struct move_follow *f)
     s->end = slot_source_end(&s->source);
     do {
         if (!take_stream(f, 0))
-            return commit_before_stale(f);
+            return commit_before_fault(f);
+        if (f->has_new_libraries)
+            return false;
     } while (commit(f, true) && s->at.offset < s->end && !interrupt_seen());
     return false;
 }
@@ -385,7 +394,7 @@ move_follow_round(struct move_follow *f)
         return false;
     for (unsigned i = 0; i < move_side_count(f->from); i++)
         if (!take_stream(f, i))
-            return commit_before_stale(f);
+            return commit_before_fault(f);
     note_progress(f);
     if (!copy_unread(f))
         return false;

@@ -43,19 +43,20 @@ struct move_follow {
     struct move_batch batch;
     struct key_set unread; /* keys whose values the next round copies */
     bool has_new_libraries;
-    bool lacks_rules; /* a time series has lost them on its way, so the target needs a new copy */
-    bool has_refused_flush; /* or another command without keys, which may be one */
-    bool is_caught_up;      /* the last round has reached the end of all streams */
-    uint64_t writes;        /* commands that were sent to the target */
-    int64_t lag_ms;         /* the age of the copy when it last reached a goal */
+    bool lacks_rules;  /* a time series has lost them on its way, so the target needs a new copy */
+    bool is_caught_up; /* the last round has reached the end of all streams */
+    uint64_t writes;   /* commands that were sent to the target */
+    int64_t lag_ms;    /* the age of the copy when it last reached a goal */
     int64_t goal_ms; /* wall clock of the survey that it is trying to reach; 0: it has reached it */
     /* ---- for a comparison ---- */
     bool notes_keys;
     struct key_set written; /* the keys that the streams have named since then */
     bool has_written_all;   /* a command may have changed any key */
+    int64_t pause_ends_ms;  /* clock_ms; a value that is read later is not copied. 0: no limit */
     /* ---- own ---- */
     struct command_filter commands;
     struct move_payload payload;
+    bool has_lost_stream;        /* between two commands, so the batch has no part of one */
     bool has_flushed;            /* the batch has a FLUSHDB */
     uint64_t unflushed_keys;     /* the most keys that the target has had before a recent FLUSHDB */
     int64_t flushed_ms;          /* when the last one came */

@@ -27,28 +27,37 @@ is_target(const struct move_shard *s)
     return state == MOVE_COPYING || state == MOVE_FOLLOWING || state == MOVE_SWITCHING;
 }
 
-static uint64_t
-move_of_target(const struct move_facts *f)
-{
-    for (const struct move_shard *t = f->to; t < f->to + f->targets; t++)
-        if (is_target(t))
-            return t->record.move;
-    return 0;
-}
-
 static bool
 has_fence_of(const struct move_shard *s, uint64_t move)
 {
     return s->is_fenced && move != 0 && s->fence_tag == move % MOVE_FENCE_TAGS;
 }
 
-unsigned
-move_rules_count_fences(const struct move_facts *f)
+static unsigned
+count_fences_of(const struct move_facts *f, uint64_t move)
 {
     unsigned fences = 0;
     for (unsigned i = 0; i < f->sources; i++)
-        fences += has_fence_of(&f->from[i], move_of_target(f));
+        fences += has_fence_of(&f->from[i], move);
     return fences;
+}
+
+/* A switch gives the move a new number, which a shard may lose in a crash. The fence then still belongs
+ * to the target if another shard or this tool has that number. */
+static uint64_t
+move_of_target(const struct move_facts *f)
+{
+    uint64_t move = 0;
+    for (const struct move_shard *t = f->to; t < f->to + f->targets; t++)
+        if (is_target(t) && (move == 0 || count_fences_of(f, t->record.move) > 0))
+            move = t->record.move;
+    return move != 0 && count_fences_of(f, f->number) > 0 ? f->number : move;
+}
+
+unsigned
+move_rules_count_fences(const struct move_facts *f)
+{
+    return count_fences_of(f, move_of_target(f));
 }
 
 /* A shard with `following` may have lost writes in a failover, together with `switching`. A Redis
@@ -72,7 +81,11 @@ move_rules_refusal_for_source(const struct move_shard *s, uint64_t move)
     if (is_target(s))
         return "the source is itself the target of a move: exchange --from and --to, or switch "
                "that move first. If it is over, use --to SOURCE --switch --force";
-    if (s->is_fenced && !has_fence_of(s, move))
+    if (s->is_fenced && move != 0 && !has_fence_of(s, move))
+        return "a switch has already moved the writes away from the source, or has tried to. This "
+               "target is not switched, and may lack writes. If another side has them, name it "
+               "with --from. Otherwise use --to SOURCE --switch --force, and run the tool again";
+    if (s->is_fenced && move == 0)
         return "a switch has already moved the writes away from the source: name the side that has "
                "them with --from. To let the source accept writes again, use --to SOURCE --switch "
                "--force";
@@ -116,17 +129,6 @@ contains(const struct move_position *end, const struct move_position *p)
     return strcmp(end->id, p->id) == 0 && p->offset <= end->offset;
 }
 
-/* Does the source's history lack a position of this record? False if they cannot be compared. */
-static bool
-lacks_position(const struct move_facts *f, const struct move_record *r)
-{
-    for (unsigned i = 0; r->count == f->sources && i < r->count; i++)
-        if (!contains(&f->from[i].end, &r->position[i]) &&
-            !contains(&f->from[i].former_end, &r->position[i]))
-            return true;
-    return false;
-}
-
 /* NULL: this target shard can resume. */
 static const char *
 reason_to_copy(const struct move_facts *f, const struct move_record *r)
@@ -139,8 +141,10 @@ reason_to_copy(const struct move_facts *f, const struct move_record *r)
         return "the tool was interrupted while it could not record a position";
     if (r->count != f->sources || r->map != f->map)
         return "slots have moved since the last position";
-    if (lacks_position(f, r))
-        return "the source has restarted, or has lost writes that the target has";
+    for (unsigned i = 0; i < r->count; i++)
+        if (!contains(&f->from[i].end, &r->position[i]) &&
+            !contains(&f->from[i].former_end, &r->position[i]))
+            return "the source has restarted, or has lost writes that the target has";
     return f->is_stale ? "the stream cannot bring the target up to date" : NULL;
 }
 
@@ -157,7 +161,6 @@ decide_copy(const struct move_facts *f, uint64_t move, const char *why)
             return (struct move_verdict){.why = "the target has a copy that was made with another "
                                                 "--from: name that source, or use --replace"};
         v.keeps |= is_whole && (t->keys > 0 || t->has_libraries || t->has_indexes);
-        v.may_be_emptied |= f->has_flushed || lacks_position(f, &t->record);
     }
     return v;
 }

@@ -27,11 +27,11 @@ struct move_facts {
     const struct move_shard *from, *to;
     unsigned sources, targets;
     uint64_t run;    /* of this tool; 0: it has not stored a record yet */
+    uint64_t number; /* that this tool gives a move before it fences the source; 0: none yet */
     uint64_t source; /* checksums, as in a record */
     uint64_t map;
-    bool replaces;    /* --replace, until its copy has begun */
-    bool is_stale;    /* the stream has shown that it cannot be followed */
-    bool has_flushed; /* the cause was a command that may have deleted all keys */
+    bool replaces; /* --replace, until its copy has begun */
+    bool is_stale; /* the stream has shown that it cannot be followed */
 };
 
 enum move_step { MOVE_STEP_REFUSE, MOVE_STEP_COPY, MOVE_STEP_RESUME };
@@ -40,7 +40,6 @@ struct move_verdict {
     enum move_step step;
     const char *why;     /* of a refusal, or of a copy that replaces an earlier one; else NULL */
     bool must_not_halve; /* COPY: the target's keys may be the only ones left (move_rules_halves) */
-    bool may_be_emptied; /* COPY: the source has restarted or flushed, so its bytes count too */
     bool keeps;          /* COPY: the target has whole data, which go into a file first */
     uint64_t move;       /* the number of the move that the target belongs to; 0: none */
 };

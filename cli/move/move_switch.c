@@ -77,9 +77,12 @@ give_up(struct move_side *gate)
 /* The gate is a second set of connections to the source. It pauses and fences, because a failed
  * comparison can leave unread replies on the first set. After the tool has taken the gate, a write to
  * the target proves that no later tool has begun. One that begins later shuts the gate's connections
- * out, so this tool can never lift that one's fence. */
+ * out, so this tool can never lift that one's fence.
+ *
+ * A server that has started from the target's backup has the move's number, and must not take the fence
+ * for its own. So the move gets a new number here, where no earlier tool can set a fence any more. */
 static bool
-open_gate(struct move_follow *f, struct move_side *gate)
+open_gate(struct move_follow *f, struct move_side *gate, uint64_t number)
 {
     if (!move_side_is_one(f->from) || !move_side_is_one(f->to) ||
         !move_side_open_again(gate, f->from) || !move_side_take(gate) || !move_side_read(gate))
@@ -94,9 +97,12 @@ open_gate(struct move_follow *f, struct move_side *gate)
         if (gate->shard[i].is_fenced &&
             gate->shard[i].fence_tag != f->record.move % MOVE_FENCE_TAGS)
             return move_fail(f->fault, MOVE_FAULT_FINAL, "another move has fenced the source");
+        number = gate->shard[i].is_fenced ? f->record.move : number;
     }
-    return is_same ? move_follow_store(f)
-                   : move_fail(f->fault, MOVE_FAULT_PASSING, "the source has another primary");
+    if (!is_same)
+        return move_fail(f->fault, MOVE_FAULT_PASSING, "the source has another primary");
+    f->record.move = number;
+    return move_follow_store(f);
 }
 
 static bool
@@ -220,12 +226,12 @@ hand_over(struct move_compare *c, struct move_side *gate, bool *is_decided)
 }
 
 bool
-move_switch(struct move_follow *f, bool *is_decided)
+move_switch(struct move_follow *f, uint64_t number, bool *is_decided)
 {
     struct move_compare c = {.f = f};
     struct move_side gate = {0};
     *is_decided = false;
-    bool ok = compare_while_serving(&c) && move_check_room(f->to) && open_gate(f, &gate);
+    bool ok = compare_while_serving(&c) && move_check_room(f->to) && open_gate(f, &gate, number);
     /* A lost terminal must not leave both sides refusing writes. */
     const sighandler_t on_hangup = signal(SIGHUP, SIG_IGN);
     ok = ok && hand_over(&c, &gate, is_decided);

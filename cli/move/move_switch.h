@@ -21,8 +21,9 @@
 #define MOVE_STILL_FENCED                                                                          \
     "The source may refuse writes until a switch succeeds, or --to SOURCE --switch --force"
 
-/* The follower has caught up, and no slot moves. *is_decided is set at step 4. */
-bool move_switch(struct move_follow *f, bool *is_decided);
+/* The follower has caught up, and no slot moves. The move gets this number, unless the source has its
+ * fence already. *is_decided is set at step 4. */
+bool move_switch(struct move_follow *f, uint64_t number, bool *is_decided);
 /* Two ends for an interrupted switch, on a target that has been taken: step 5, or back before step 4. */
 bool move_switch_finish(struct move_side *from, struct move_side *to);
 bool move_switch_take_back(struct move_side *to);

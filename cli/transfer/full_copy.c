@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cli/interrupt.h"
+#include "cli/transfer/import_request.h"
 #include "lib/base/fd.h"
 
 #define LINE_MAX_BYTES 512u
@@ -43,6 +44,16 @@ read_line(struct link *link, char line[LINE_MAX_BYTES])
     line[strcspn(line, "\r")] = '\0';
     buf_consume(in, length + 1);
     return true;
+}
+
+bool
+full_copy_tell_valkey_version(struct link *link)
+{
+    struct resp_value *reply = link_command(link, 3,
+        (struct resp_arg[]){import_text("REPLCONF"), import_text("version"), import_text("9.0.0")});
+    const bool ok = reply != NULL;
+    resp_value_destroy(reply);
+    return ok;
 }
 
 bool

@@ -16,9 +16,6 @@
 #include "cli/link.h"
 #include "cli/progress.h"
 
-/* For REPLCONF version. Without it Valkey streams an old format, and fails at fields that expire. */
-#define FULL_COPY_VALKEY_VERSION "9.0.0"
-
 struct full_copy {
     bool resumes;    /* the reply was +CONTINUE, so only `id` is set */
     char id[41];     /* of the replication stream; "" after SYNC */
@@ -27,6 +24,9 @@ struct full_copy {
     char mark[41];   /* that ends the copy; "": it has a length */
 };
 
+/* Otherwise Valkey sends an old format, and fails at fields that expire. A Valkey that refuses this
+ * request has no other format. False: the connection is lost. */
+bool full_copy_tell_valkey_version(struct link *link);
 /* Waits until the copy begins, or the stream resumes. */
 bool full_copy_await(struct link *link, struct full_copy *copy);
 /* Writes the copy to `fd`. What follows it stays in link->in. `progress` may be NULL. */

@@ -8,6 +8,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -72,7 +73,7 @@ ask(struct slot_source *s, const struct slot_source_wish *wish)
     /* Without `eof` Redis writes the snapshot into its dump.rdb, even if it is to keep no files. */
     if (!configure(s, "capa", import_text("psync2")) ||
         (!wish->slots && !configure(s, "capa", import_text("eof"))) ||
-        (wish->is_valkey && !configure(s, "version", import_text(FULL_COPY_VALKEY_VERSION))) ||
+        (wish->is_valkey && !(full_copy_tell_valkey_version(&s->link) || lost(s))) ||
         !(wish->slots ? name_slots(s, wish->slots)
                       : configure(s, "capa", import_text("kvstash-reader"))))
         return false;
@@ -107,31 +108,26 @@ receive_copy(struct slot_source *s, const struct slot_source_wish *wish, int fil
 
 /* ---- the thread that reads the stream -------------------------------------------------------- */
 
-/* After a failure, the next call connects again. */
+/* Is the server shutting down, and has its whole stream come? After a failure, the next call connects
+ * again. */
 static bool
-is_shutting_down(struct slot_source *s)
+is_at_last_byte(struct slot_source *s)
 {
+    static const char field[] = "\nmaster_repl_offset:";
+    const struct resp_arg words[] = {
+        import_text("INFO"), import_text("server"), import_text("replication")};
     struct link_address address = s->link.address;
     address.silence_ms = address.reply_ms = PROBE_MS;
     struct resp_value *info = s->probe.fd >= 0 || link_open(&s->probe, &address)
-        ? link_command(
-              &s->probe, 2, (struct resp_arg[]){import_text("INFO"), import_text("server")})
+        ? link_command(&s->probe, 3, words)
         : NULL;
-    const bool is_down = info && info->text && strstr(info->text, "\nshutdown_in_milliseconds:");
+    const char *end = info && info->text ? strstr(info->text, field) : NULL;
+    const bool is_last = end && strstr(info->text, "\nshutdown_in_milliseconds:") &&
+        strtoull(end + strlen(field), NULL, 10) <= s->start + s->came;
     if (!info)
         link_close(&s->probe);
     resp_value_destroy(info);
-    return is_down;
-}
-
-/* At a shutdown Redis pauses its writers, and saves only when all replicas have confirmed the whole
- * stream, or after ten seconds. Docker kills it by then. */
-static uint64_t
-offset_to_confirm(struct slot_source *s)
-{
-    if (!s->confirms_nothing)
-        return atomic_load(&s->offset);
-    return s->is_quiet && is_shutting_down(s) ? s->start + s->came : 1;
+    return is_last;
 }
 
 /* Tells the node how far this one is, and so that it lives. */
@@ -143,8 +139,13 @@ acknowledge(struct slot_source *s)
     if (clock_ns() - s->acked_ns < ACK_NS)
         return true;
     s->acked_ns = clock_ns();
+    /* At a shutdown Redis saves only when all replicas have confirmed the whole stream or left, or after
+     * ten seconds. Docker kills it by then. A blocked WAIT would count a confirmation. */
+    if (s->confirms_nothing && s->is_quiet && is_at_last_byte(s))
+        shutdown(s->link.fd, SHUT_RDWR);
     buf_init(&out);
-    int n = snprintf(digits, sizeof digits, "%" PRIu64, offset_to_confirm(s));
+    int n = snprintf(
+        digits, sizeof digits, "%" PRIu64, s->confirms_nothing ? 1 : atomic_load(&s->offset));
     link_request(&out, 3,
         (struct resp_arg[]){{.data = "REPLCONF", .len = 8}, {.data = "ACK", .len = 3},
             {.data = digits, .len = (size_t)n}});

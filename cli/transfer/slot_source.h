@@ -27,7 +27,7 @@ struct slot_source_wish {
     const char *id;  /* not NULL: no copy, but the stream with this ID */
     uint64_t offset; /* after so many bytes */
     bool is_valkey;  /* the server is, so it must hear that its own format is read */
-    /* It acknowledges the offset 1, where no stream ends, unless the server is shutting down.
+    /* It acknowledges the offset 1, where no stream ends, and leaves when the server shuts down.
      * Otherwise Redis and Valkey would count it for WAIT, and FAILOVER could choose it. */
     bool confirms_nothing;
     bool shows_progress;

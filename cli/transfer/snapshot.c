@@ -62,10 +62,11 @@ ask_for_copy(const struct snapshot *s, struct link *link)
 {
     static const char sync[] = "*1\r\n$4\r\nSYNC\r\n";
     const struct resp_arg words[] = {import_text("REPLCONF"), import_text("rdb-only"),
-        import_text("1"), import_text("capa"), import_text("eof"), import_text("version"),
-        import_text(FULL_COPY_VALKEY_VERSION)};
+        import_text("1"), import_text("capa"), import_text("eof")};
     struct buf out = {0};
-    link_request(&out, !s->spares_disk ? 3 : s->is_valkey ? 7 : 5, words);
+    if (s->is_valkey && !full_copy_tell_valkey_version(link))
+        return false;
+    link_request(&out, s->spares_disk ? 5 : 3, words);
     const bool ok = link_send(link, &out) && link_receive(link) &&
         link_send_bytes(link, sync, sizeof sync - 1);
     buf_destroy(&out);

@@ -71,8 +71,15 @@ def vectors_that_redis_does_not_replicate():
             tool.says("following: ")
         assert source.command("VADD", "plain", "VALUES", 2, 0, 1, "e") == 0
         assert source.command("VADD", "described", "VALUES", 2, 0, 1, "e", "SETATTR", "{}") == 0
-        moving.run(old, new, "--switch", says="2 keys were copied again")
-        assert [round(float(x)) for x in target.command("VEMB", "plain", "e")] == [0, 1]
+
+        def add_just_before_the_pause():
+            for vector in (1, 0), (0, 1):
+                source.command("VADD", "late", "VALUES", 2, *vector, "e")
+
+        with moving.Relay(old, b"PAUSE\r\n$4\r\n", add_just_before_the_pause) as relay:
+            moving.run(relay, new, "--switch", says="3 keys were copied again")
+        for key in "plain", "late":
+            assert [round(float(x)) for x in target.command("VEMB", key, "e")] == [0, 1]
         assert target.command("VGETATTR", "described", "e") == b"{}"
 
 

@@ -13,6 +13,7 @@ import moving  # noqa: E402
 from moving import Tool, Writers, single  # noqa: E402
 
 REDIS = "redis-server"
+REPLY_S = 10  # the tool waits so long for a reply
 CHANGE_STREAM = "--change-stream", "changes 0 n $ 1000"
 
 
@@ -405,8 +406,8 @@ def an_emptied_source_is_noticed(flush):
         assert target.command("LLEN", "jobs") == 2000 and not tool.kept()
 
 
-def a_queue_that_was_worked_off_is_no_loss():
-    """The source has neither restarted nor flushed, but its backlog is too short."""
+def a_flush_that_the_tool_has_missed_is_noticed():
+    """The source has not restarted, and its backlog no longer has the flush."""
     with single(REDIS, "--repl-backlog-size", "16kb") as old, single() as new:
         source = old.servers[0]
         jobs = [os.urandom(100) for _ in range(2000)]
@@ -414,12 +415,15 @@ def a_queue_that_was_worked_off_is_no_loss():
         with Tool(old, new) as tool:
             tool.says("following: ")
             tool.kill()
+            assert source.command("FLUSHALL") == "OK"
             for _ in range(3):
                 source.command("RPUSH", "jobs", *jobs)
                 assert source.command("LTRIM", "jobs", 0, 0) == "OK"
             tool.start()
-            tool.says("copying again: ")
-            tool.says("following: ")
+            tool.ends(1, "less than a tenth")
+            assert new.servers[0].command("LLEN", "jobs") == 2000
+            tool.start("--replace")
+            has(new.servers[0], "LLEN", "jobs", value=1)
 
 
 def the_tool_is_no_replica(program):
@@ -448,6 +452,42 @@ def redis_stops_without_waiting_for_the_tool():
         with moving.Relay(new, b"CLEAR", stop_source) as relay, Tool(old, relay) as tool:
             tool.says("copied 1 keys")
         assert has_stopped == [True] and target.command("GET", "a") == b"1"
+
+
+def wait_does_not_count_the_tool_at_a_shutdown():
+    with single(REDIS, "--shutdown-timeout", 3600) as old, single() as new, Tool(old, new) as tool:
+        source = old.servers[0]
+        tool.says("following: ")
+        with source.connect() as c:
+            assert c.command("SET", "a", 1) == "OK"
+            c.send_raw(harness.encode("WAIT", 1, 0))
+            harness.wait_for("WAIT", lambda: source.info()["blocked_clients"] == "1")
+            source.process.terminate()
+            with contextlib.suppress(EOFError, ConnectionError):
+                assert c.read() != 1
+        assert source.process.wait(60) == 0
+        tool.says("trying again")
+        assert new.servers[0].command("GET", "a") == b"1"
+
+
+def a_late_reply_deletes_no_library():
+    """The tool gives up waiting for INFO, and then finds a FUNCTION in the stream."""
+    with single(REDIS) as old, single() as new:
+        source, target = old.servers[0], new.servers[0]
+
+        def load_and_delay():
+            source.command("FUNCTION", "LOAD", "REPLACE", moving.LIBRARY % 2)
+            time.sleep(REPLY_S + 3)
+
+        assert source.command("FUNCTION", "LOAD", moving.LIBRARY % 1) == b"shop"
+        with moving.Relay(old, b"no request", load_and_delay) as relay, Tool(relay, new) as tool:
+            tool.says("following: ")
+            assert source.command("SET", "a", 1) == "OK"
+            has(target, "GET", "a", value=b"1")  # Redis has begun its stream
+            relay.request = b"*2\r\n$4\r\nINFO\r\n$11\r\nreplication"
+            tool.says("resuming")
+            tool.says("following: ")
+            assert target.command("FCALL", "answer", 0) == 2
 
 
 def the_last_writes_of_a_lost_source_arrive():
@@ -485,6 +525,43 @@ def a_switch_does_not_wait_for_ever():
         with moving.Relay(new, b"TIME\r\n", new.servers[0].stop) as relay:
             moving.run(old, relay, "--switch", status=1, says="gives up a minute after")
         assert old.servers[0].command("SET", "a", 1) == "OK" and follower.process.poll() is None
+
+
+def a_decided_switch_gets_another_minute():
+    """Its first fault came more than a minute before the decision."""
+    with single(REDIS, "--repl-timeout", 3600) as old, single() as new:
+
+        def cut():
+            new.servers[0].command("CLIENT", "KILL", "TYPE", "normal")
+
+        def delay():
+            harness.suspend(tool.process.pid)
+            time.sleep(61)
+            relay.request = b"-- switching"
+            tool.process.send_signal(signal.SIGCONT)
+
+        with moving.Relay(new, b"TIME\r\n", cut) as relay:
+            relay.acts += delay, cut  # the last one comes first
+            with Tool(old, relay, "--switch") as tool:
+                tool.ends(0, "switched: ")
+            assert not relay.acts
+
+
+def a_switch_outlasts_the_loss_of_its_number():
+    """The target returns to an earlier record at the decision, as after a crash."""
+    with single() as old, single() as new:
+        target = new.servers[0]
+        with Tool(old, new) as tool:
+            tool.says("following: ")
+        record = target.command("KVSTASH", "MOVE", "GET")
+
+        def go_back():
+            with target.connect() as c:
+                c.pipeline([("KVSTASH", "MOVE", "BEGIN"), ("KVSTASH", "MOVE-RECORD", record)])
+
+        with moving.Relay(new, b"-- switching", go_back) as relay:
+            assert "trying again" in moving.run(old, relay, "--switch", says="none differs")
+        assert target.command("SET", "a", 1) == "OK"
 
 
 def a_side_without_a_primary_is_named_so():
@@ -806,13 +883,17 @@ def main():
         (a_full_target_is_not_switched,),
         (an_emptied_source_is_noticed, "WIPE"),
         (an_emptied_source_is_noticed, "FLUSHDB"),
-        (a_queue_that_was_worked_off_is_no_loss,),
+        (a_flush_that_the_tool_has_missed_is_noticed,),
         (the_tool_is_no_replica, None),
         (the_tool_is_no_replica, REDIS),
         (redis_stops_without_waiting_for_the_tool,),
+        (wait_does_not_count_the_tool_at_a_shutdown,),
+        (a_late_reply_deletes_no_library,),
         (the_last_writes_of_a_lost_source_arrive,),
         (consumers_cost_no_questions,),
         (a_switch_does_not_wait_for_ever,),
+        (a_decided_switch_gets_another_minute,),
+        (a_switch_outlasts_the_loss_of_its_number,),
         (a_side_without_a_primary_is_named_so,),
         (a_lost_connection_is_no_missing_database, None),
         (a_lost_connection_is_no_missing_database, REDIS),

@@ -75,7 +75,7 @@ Test(move, any_doubt_costs_a_copy_that_keeps_the_data)
         from.end.offset = doubt == 4 ? 199 : 300;
         const struct move_verdict v = move_rules_decide(&facts);
         cr_assert(v.step == MOVE_STEP_COPY && v.why && v.keeps && v.must_not_halve, "%d", doubt);
-        cr_assert(v.move == MOVE && v.may_be_emptied == (doubt == 4));
+        cr_assert(v.move == MOVE);
     }
     to[0].record.state = MOVE_COPYING;
     cr_assert(!move_rules_decide(&facts).keeps, "a part of a copy is worth no file");
@@ -136,6 +136,23 @@ Test(move, a_switch_is_finished_only_if_no_shard_may_have_lost_writes, .init = f
         from.is_fenced = cases[i].is_fenced;
         cr_assert(move_rules_switch_holds(&facts, cases[i].is_kvstash) == cases[i].holds, "%zu", i);
     }
+}
+
+Test(move, a_fence_belongs_to_a_target_if_a_shard_or_the_tool_has_its_number, .init = follow)
+{
+    from.is_fenced = true;
+    from.fence_tag = (MOVE + 1) % MOVE_FENCE_TAGS;
+    cr_assert(
+        step() == MOVE_STEP_REFUSE && strstr(move_rules_decide(&facts).why, "may lack writes"));
+    uint64_t *const numbers[] = {&to[0].record.move, &to[1].record.move, &facts.number};
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
+        *numbers[i] = MOVE + 1;
+        cr_assert(step() == MOVE_STEP_RESUME && move_rules_decide(&facts).move == MOVE + 1);
+        *numbers[i] = MOVE;
+    }
+    facts.number = MOVE + 1;
+    to[0] = to[1] = (struct move_shard){0};
+    cr_assert(step() == MOVE_STEP_REFUSE, "an emptied target may have had its own writes");
 }
 
 Test(move, a_fence_counts_only_for_its_own_move, .init = follow)
