@@ -197,7 +197,8 @@ def an_interrupted_restore(tab, server):
 
 
 def a_side_of_a_move(tab, server):
-    record = ("#!lua name=kvstash_move\nredis.register_function('kvstash_move', function() end)\n"
+    record = ("#!lua name=kvstash_move\n"
+              "redis.register_function('kvstash_move', function() return 1 end)\n"
               "-- fenced 0 1 0 0 0")
     begin, put = ("KVSTASH", "MOVE", "BEGIN"), ("KVSTASH", "MOVE-RECORD")
     with server.connect() as c:
@@ -253,8 +254,7 @@ def main():
             for case in (a_lower_maxmemory, a_full_server_becomes_a_cache, a_full_region,
                          a_full_database, a_failed_save, too_few_replicas, a_slow_script, a_pause,
                          too_many_clients, an_interrupted_restore, a_side_of_a_move,
-                         stopped_workers,
-                         a_replica_without_its_primary):
+                         stopped_workers, a_replica_without_its_primary):
                 case(tab, server)
                 server.command("FLUSHALL")
         tab.expect_headline("no answer from 127.0.0.1:%d" % server.metrics_port)
