@@ -61,18 +61,19 @@ move_rules_count_fences(const struct move_facts *f)
 }
 
 /* A shard with `following` may have lost writes in a failover, together with `switching`. A Redis
- * without record and keys may have restarted. */
+ * without record and keys may have restarted. A shard with `switching` from before the present fence
+ * lacks the writes in between. */
 bool
 move_rules_switch_holds(const struct move_facts *f, bool is_kvstash)
 {
     unsigned waiting = 0, released = 0;
     for (const struct move_shard *t = f->to; t < f->to + f->targets; t++) {
-        waiting += t->record.state == MOVE_SWITCHING;
+        waiting += t->record.state == MOVE_SWITCHING &&
+            count_fences_of(f, t->record.move) == f->sources;
         released += is_kvstash ? t->record.state == MOVE_SWITCHED
                                : t->record.state == MOVE_NONE && t->keys > 0;
     }
-    return waiting + released == f->targets &&
-        (waiting == 0 || move_rules_count_fences(f) == f->sources);
+    return waiting + released == f->targets;
 }
 
 const char *

@@ -138,6 +138,19 @@ Test(move, a_switch_is_finished_only_if_no_shard_may_have_lost_writes, .init = f
     }
 }
 
+Test(move, a_switch_does_not_hold_under_a_newer_fence, .init = follow)
+{
+    from.is_fenced = true;
+    from.fence_tag = (MOVE + 1) % MOVE_FENCE_TAGS;
+    facts.number = MOVE + 1;
+    to[0].record.state = to[1].record.state = MOVE_SWITCHING;
+    for (size_t i = 0; i < 2; i++) {
+        cr_assert(!move_rules_switch_holds(&facts, true), "%zu", i);
+        to[i].record.move = MOVE + 1;
+    }
+    cr_assert(move_rules_switch_holds(&facts, true));
+}
+
 Test(move, a_fence_belongs_to_a_target_if_a_shard_or_the_tool_has_its_number, .init = follow)
 {
     from.is_fenced = true;
