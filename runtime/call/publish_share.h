@@ -5,8 +5,9 @@
  * the clients that fill the queue wait. The last eighth of the queue does not count as free, so that
  * a node misses nothing at once if it stops reading for a moment.
  *
- * A client with next to nothing in the queue never waits, because scripts and large requests can
- * overfill it for many seconds (replicator/broadcast.h).
+ * A client with next to nothing in the queue goes on, because scripts and large requests can overfill
+ * it for many seconds. But at seven times the limit all wait: many such clients make a burst too, and
+ * at eight times the node misses messages (replicator/broadcast.h).
  *
  * Pure code; pubsub/publish.h supplies the numbers. All amounts are bytes.
  */
@@ -50,6 +51,8 @@ publish_share_is_spent(const struct publish_share *s, struct publish_queue q)
     const int64_t backlog = (int64_t)(q.posted - q.settled);
     if (backlog <= (int64_t)(q.limit / 2))
         return false;
+    if ((uint64_t)backlog / 7 > q.limit)
+        return true;
     const uint64_t own = publish_share_left(*s, q).bytes;
     return own > q.limit / 512 && (uint64_t)backlog + 4 * own > q.limit / 8 * 7;
 }

@@ -77,10 +77,18 @@ Test(publish_share, a_quiet_client_does_not_wait_for_a_flood)
 
 Test(publish_share, a_quiet_client_does_not_wait_for_an_overfull_queue)
 {
-    struct publish_queue q = {.limit = LIMIT, .posted = 7 * LIMIT};
+    struct publish_queue q = {.limit = LIMIT, .posted = 6 * LIMIT};
     struct publish_share quiet = {0};
     for (int i = 0; i < 200; i++)
         cr_assert(try_publish(&quiet, &q, 300));
+}
+
+Test(publish_share, a_new_connection_for_each_message_does_not_overflow_the_queue)
+{
+    struct publish_queue q = {.limit = LIMIT};
+    for (int i = 0; i < 1600; i++)
+        try_publish(&(struct publish_share){0}, &q, 500000);
+    cr_assert_lt(q.posted, 8 * LIMIT);
 }
 
 Test(publish_share, an_earlier_flood_does_not_count)
