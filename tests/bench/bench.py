@@ -39,6 +39,10 @@ def arguments():
     parser.add_argument("--peer", metavar="PROGRAM", action="append",
                         help="compare with this server, which takes redis-server's options; `cache`, `commands`, `compression` and "
                              "`deployed` take several; `commands` and `deployed` take $REDIS88 and $VALKEY91 by default")
+    parser.add_argument("--program", metavar="FILE",
+                        help="measure this kvstash, and the kvstash-sentinel beside it, in the place of build/kvstash")
+    parser.add_argument("--row", metavar="NAME", action="append", default=[],
+                        help="run the rows whose names contain this text, such as 'cluster, WAIT' or 'MSET [262144]'; may be repeated")
     parser.add_argument("--manual", metavar="PROGRAM", nargs="+",
                         help="run `summary` beside each of these servers, and write its table into docs/performance.md; "
                              "after `commands`, `deployed`, `cache`, `applications` or `compression`, the tables of that section")
@@ -52,7 +56,7 @@ def arguments():
     parser.add_argument("--minutes", type=float, default=30, help="how long `applications --manual` measures (default 30)")
     parser.add_argument("section", nargs="*", help="run only these; behind `long`, words in capitals name the rows: long SORT MULTI")
     options = parser.parse_args()
-    options.words = [word for word in options.section if word.isupper()]
+    options.words = [word for word in options.section if word.isupper()] + [name.upper() for name in options.row]
     options.section = [word for word in options.section if not word.isupper()]
     if options.words and options.section not in (["long"], ["long-10m"], ["applications"], ["cache"], ["commands"], ["compression"], ["deployed"]):
         parser.error("only `long`, `long-10m`, `applications`, `cache`, `commands`, `compression` and `deployed` have rows to be named")
@@ -61,6 +65,10 @@ def arguments():
             parser.error("`compression --manual` needs --values, and takes no rows")
     elif options.manual and (options.short or options.words or options.section not in ([], ["cache"], ["commands"], ["deployed"], ["applications"])):
         parser.error("--manual takes no section but `compression`, or `cache`, `commands`, `deployed` or `applications` without --short and rows")
+    if options.program and options.manual:
+        parser.error("--manual names the commit of this checkout, so it takes no --program")
+    if options.program and not (os.path.isfile(options.program) and os.access(options.program, os.X_OK)):
+        parser.error("--program: %s is no program" % options.program)
     known = {s.name for s in sections.SECTIONS}
     for name in options.section:
         if name not in known:
@@ -71,6 +79,8 @@ def arguments():
 def main():
     options = arguments()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # an exception, so that servers are ended
+    if options.program:
+        harness.KVSTASH = os.path.abspath(options.program)
     if options.manual and not options.section:
         manual.write_table(options.manual)
         return
@@ -90,6 +100,7 @@ def main():
         application_table.write(options.minutes)
         return
     out = report.Report(options.short, options.peer, options.words)
+    out.facts["program"] = harness.KVSTASH
     out.heading()
     for section in sections.SECTIONS:
         if not options.section or section.name in options.section:

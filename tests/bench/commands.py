@@ -115,7 +115,8 @@ def run(out: report.Report, short: bool) -> None:
         facts, results = saved["facts"], [Result(*fields) for fields in saved["results"]]
     else:
         wanted = {scene: rows for scene in (command_rows.SMALLEST if short else command_rows.SCENES)
-                  if (rows := [r for r in scene.rows if out.wants(f"{scene.family} {r.name}")])}
+                  if (rows := [row for row in scene.rows
+                               if out.wants(f"{scene.family} {scene.name_of(row)}")])}
         if not wanted:
             families = " ".join(scene.family.upper() for scene in command_rows.SMALLEST)
             sys.exit(f"no row has such a word; name a command, or one of {families}")

@@ -1,12 +1,13 @@
 """deployed.py - scripts/bench deployed: what application loads cost in the set-ups that people run,
 at a fixed rate, at saturation and idle, beside the better peer.
 
-    scripts/bench deployed [WORD ...]    words select set-ups or loads: GROUP IDLE
+    scripts/bench deployed [WORD ...] [--row NAME]    both select rows: GROUP IDLE
 
 The programs take turns. A round measures a window inside a running load, so it leaves out the
-clients' connecting, and includes the steady work in the background, such as expiry."""
+clients' connecting, and includes the steady work in the background, such as expiry. The first round
+does not count, because it pays for fresh memory. Rounds are added until the ratio is stable."""
 import contextlib
-import os
+import itertools
 import pathlib
 import sys
 import tempfile
@@ -24,23 +25,46 @@ import servers
 import spread
 import starts
 import tls_parts
-from deployed_setups import FILES, IDLE, OURS, Deployment, Setup
+from deployed_setups import FILES, IDLE, OURS, Deployment, Setup, Shape
 from deployed_table import Row, Sample
 
 
 class Plan(typing.NamedTuple):
-    rounds: int
-    warm_s: float  # longer than the keys of the load "expiring" live
+    most_rounds: int
+    warm_s: float  # in each turn, before its window
     window_s: float
     idle_s: float
     rest_s: float  # after a start or a fill
-    group_rest_s: float  # new sentinels ask etcd more often for a minute
+    managed_rest_s: float  # new sentinels ask etcd more often for a minute
     elements: int  # of each type, for FILES
 
 
-FULL = Plan(spread.ROUNDS, 0.3, 1, 5, 1, 70, 200000)
-SHORT = Plan(2, 0.25, 0.15, 0.5, 0.1, 0, 5000)
+FULL = Plan(20, 0.3, 1, 5, 1, 70, 200000)
+SHORT = Plan(8, 0.03, 0.1, 0.3, 0.1, 0, 100000)
+TASKS = "loading the log", "a save", "loading a snapshot"  # the rows of FILES
 FILLS = "fill,hfill,lfill,sfill,zfill"
+
+
+class Trial(typing.NamedTuple):
+    """One load at one rate. Its rounds give a row for each side of the set-up, or for each task."""
+    setup: Setup
+    load: str
+    rate: int = 0
+
+    @property
+    def name(self) -> str:
+        pace = f", {self.rate:,} a second" if self.rate else ", saturated"
+        return f"{self.setup.name}: {self.load}{'' if self.load in (IDLE, FILES) else pace}"
+
+    @property
+    def rows(self) -> list[str]:
+        if self.load == FILES:
+            return [f"{self.setup.name}: {task}" for task in TASKS]
+        return [self.name + side for side in deployed_setups.sides_of(self.setup)]
+
+
+TRIALS = [Trial(setup, load, rate) for setup in deployed_setups.SETUPS for load in setup.loads
+          for rate in ((0,) if load in (IDLE, FILES) else deployed_loads.LOADS[load].rates)]
 
 
 class Usage(typing.NamedTuple):
@@ -65,67 +89,69 @@ def count_of(path: str, field: str) -> int:
     return 0
 
 
-def threads_of(pid: int) -> list[str]:
-    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-        return [f"/proc/{pid}/task/{task}" for task in os.listdir(f"/proc/{pid}/task")]
-    return []
-
-
 def usage(nodes: list[harness.Server]) -> Usage:
     """Of all their processes so far, sentinels and etcd included."""
     pids = [pid for node in nodes for pid in node.processes()]
-    wakeups = sum(count_of(thread + "/status", "voluntary_ctxt_switches")
-                  for pid in pids for thread in threads_of(pid))
+    wakeups = sum(count_of(f"/proc/{pid}/task/{thread}/status", "voluntary_ctxt_switches")
+                  for pid in pids for thread in deployed_setups.threads_of(pid))
     written = sum(count_of(f"/proc/{pid}/io", "write_bytes") for pid in pids)
     return Usage(sum(map(servers.spent_ns, nodes)) / 1e9, wakeups, written, time.monotonic())
 
 
-def usage_during(d: Deployment, seconds: float) -> dict[str, Usage]:
-    before = {side: usage(nodes) for side, nodes in d.sides().items()}
+def usage_during(d: Deployment, seconds: float) -> list[Usage]:
+    """For each side."""
+    before = list(map(usage, d.sides()))
     time.sleep(seconds)
-    return {side: usage(nodes).since(before[side]) for side, nodes in d.sides().items()}
+    return [usage(nodes).since(earlier) for nodes, earlier in zip(d.sides(), before)]
 
 
-def in_turns(everyone: list[Deployment], plan: Plan, unit: str,
-             measure: typing.Callable[[Deployment], dict[str, Sample]]) -> list[Row]:
-    """`measure` returns a sample for each name of a row."""
-    rows: dict[str, Row] = {}
-    for turn in range(plan.rounds):
-        first = turn % len(everyone)  # no program always follows the same one
-        for d in everyone[first:] + everyone[:first]:
-            for name, sample in measure(d).items():
-                row = rows.setdefault(name, Row(f"{d.setup.name}: {name}", unit, {}))
-                row.rounds.setdefault(d.name, []).append(sample)
-    return list(rows.values())
+def in_turns(everyone: list[Deployment], plan: Plan, trial: Trial, unit: str,
+             measure: typing.Callable[[Deployment], list[Sample]]) -> list[Row]:
+    """`measure` returns a sample for each row of the trial."""
+    for d in everyone:
+        measure(d)
+    rows = [Row(name, unit, {d.name: [] for d in everyone}) for name in trial.rows]
+    order, ratios = list(everyone), []
+    while spread.needs_round(ratios, plan.most_rounds):
+        order.append(order.pop(0))  # no program always comes first
+        for d in order:
+            for row, sample in zip(rows, measure(d), strict=True):
+                row.rounds[d.name].append(sample)
+        ratios = [row.ratios for row in rows]
+    return rows
 
 
-def measure_idle(everyone: list[Deployment], plan: Plan) -> list[Row]:
-    time.sleep(plan.group_rest_s if everyone[0].setup.is_group else plan.rest_s)
-    return in_turns(everyone, plan, "ms a second", lambda d: {
-        IDLE + side: used.sample(used.at_s, 1e3)
-        for side, used in usage_during(d, plan.idle_s).items()})
+def measure_idle(everyone: list[Deployment], plan: Plan, trial: Trial) -> list[Row]:
+    """It asks the servers nothing between the turns, which would end their doze."""
+    promises = {d.name: {"had_log": d.log_state()[0], "waited": d.waits()} for d in everyone}
+    time.sleep(plan.rest_s)
+    return in_turns(everyone, plan, trial, "ms a second", lambda d: [
+        used.sample(used.at_s, 1e3)._replace(**promises[d.name])
+        for used in usage_during(d, plan.idle_s)])
 
 
-def measure_load(everyone: list[Deployment], plan: Plan, name: str) -> list[Row]:
-    load = deployed_loads.LOADS[name]
+def measure_load(everyone: list[Deployment], plan: Plan, trial: Trial) -> list[Row]:
+    load = deployed_loads.LOADS[trial.load]
 
-    def measure(d: Deployment, rate: int) -> dict[str, Sample]:
+    def measure(d: Deployment) -> list[Sample]:
+        d.await_promises()
+        (had_log, pauses), waited = d.log_state(), d.waits()
         with contextlib.ExitStack() as stack:
-            result = deployed_loads.start(stack, d, load, rate)
-            time.sleep(plan.warm_s)
+            result = deployed_loads.start(stack, d, load, trial.rate)
+            time.sleep(max(plan.warm_s, load.lasts_s))
             found = usage_during(d, plan.window_s)
-        time.sleep(plan.warm_s)  # its last keys expire before the next program's turn
+            # The default log may have paused, and a replica that lags may have left the list.
+            had_log, waited = had_log and d.log_state() == (True, pauses), waited and d.waits()
+        time.sleep(max(plan.warm_s, load.lasts_s))  # its work ends before the next program's turn
         per_s = result["commands"] / result["seconds"]
-        pace = f"{rate:,} a second" if rate else "saturated"
-        return {f"{name}, {pace}{side}": used.sample(per_s * used.at_s, 1e6)._replace(
-                    p50_us=result["p50_us"], p99_us=result["p99_us"], per_s=per_s)
-                for side, used in found.items()}
+        return [used.sample(per_s * used.at_s, 1e6)._replace(
+                    p50_us=result["p50_us"], p99_us=result["p99_us"], per_s=per_s,
+                    had_log=had_log, waited=waited) for used in found]
 
     for d in everyone:
         deployed_loads.prepare(d, load)
     time.sleep(plan.rest_s)
-    return [row for rate in load.rates for row in in_turns(
-        everyone, plan, "us a request", lambda d, rate=rate: measure(d, rate))]
+    return in_turns(everyone, plan, trial, "us a request", measure)
 
 
 def restart(server: harness.Server, keys: int, has_log: str) -> Usage:
@@ -146,48 +172,51 @@ def save(server: harness.Server) -> Usage:
     return usage([server]).since(before)
 
 
-def measure_files(everyone: list[Deployment], plan: Plan) -> list[Row]:
-    def measure(d: Deployment) -> dict[str, Sample]:
+def measure_files(everyone: list[Deployment], plan: Plan, trial: Trial) -> list[Row]:
+    def measure(d: Deployment) -> list[Sample]:
         keys = d.primary.command("DBSIZE")
-        found = {"loading the log": restart(d.primary, keys, "yes"), "a save": save(d.primary),
-                 "loading a snapshot": restart(d.primary, keys, "no")}
-        return {name: used.sample(1, 1e3) for name, used in found.items()}
+        with_log = restart(d.primary, keys, "yes"), save(d.primary)
+        return [*(used.sample(1, 1e3)._replace(had_log=True) for used in with_log),
+                restart(d.primary, keys, "no").sample(1, 1e3)]
 
     for d in everyone:
         servers.load(d.primary, "-t", FILLS, "-k", plan.elements, "-d", 100, "-P", 100)
-    return in_turns(everyone, plan, "ms", measure)
+    return in_turns(everyone, plan, trial, "ms", measure)
 
 
-def measure_setup(setup: Setup, loads: list[str], plan: Plan,
-                  authority: tls_parts.Authority) -> typing.Iterator[Row]:
-    with contextlib.ExitStack() as stack:
-        everyone = [deployed_setups.deploy(stack, setup, program, authority)
-                    for program in (OURS, *commands.OPTIONS.peers)]
-        for name in loads:
-            if name == IDLE:
-                yield from measure_idle(everyone, plan)
-            elif name == FILES:
-                yield from measure_files(everyone, plan)
-            else:
-                yield from measure_load(everyone, plan, name)
+def measure_trials(trials: list[Trial], plan: Plan,
+                   authority: tls_parts.Authority) -> typing.Iterator[Row]:
+    began = time.monotonic()
+    for setup, its_trials in itertools.groupby(trials, lambda trial: trial.setup):
+        with contextlib.ExitStack() as stack:
+            everyone = []
+            for trial in its_trials:
+                print(f"{trials.index(trial)} of {len(trials)} loads in "
+                      f"{time.monotonic() - began:.0f} s; now {trial.name}", file=sys.stderr)
+                if not everyone:
+                    everyone = [deployed_setups.deploy(stack, setup, program, authority)
+                                for program in (OURS, *commands.OPTIONS.peers)]
+                    time.sleep(0 if setup.shape is Shape.PLAIN else plan.managed_rest_s)
+                measure = {IDLE: measure_idle, FILES: measure_files}.get(trial.load, measure_load)
+                yield from measure(everyone, plan, trial)
 
 
 def run(out: report.Report, short: bool) -> None:
-    wanted = {setup: loads for setup in deployed_setups.SETUPS
-              if (loads := [name for name in setup.loads if out.wants(f"{setup.name}: {name}")])}
-    if not wanted:
-        names = ", ".join(setup.name.upper() for setup in deployed_setups.SETUPS)
-        sys.exit(f"no row has such a word; name a load, or a word of {names}")
+    trials = [trial for trial in TRIALS if any(map(out.wants, trial.rows))]
+    if not trials:
+        sys.exit("\n  ".join(["no row has such a name; these are the rows:",
+                              *(name for trial in TRIALS for name in trial.rows)]))
     rows = []
-    out.note("A cell has kv-stash's figure, then the better peer's.")
-    print(*deployed_table.FULL_HEAD, sep="\n")
-    with tempfile.TemporaryDirectory(prefix="kvstash-test-") as directory:
+    out.note(deployed_table.LEGEND)
+    print(*deployed_table.FULL_HEAD, sep="\n", flush=True)
+    with tempfile.TemporaryDirectory(prefix="kvstash-test-") as directory, \
+            servers.beside_the_generator():
         authority = tls_parts.Authority(directory)
         authority.issue("server")
-        for setup, loads in wanted.items():
-            for row in measure_setup(setup, loads, SHORT if short else FULL, authority):
-                print(deployed_table.full_line(row), flush=True)
-                rows.append(row)
+        for row in measure_trials(trials, SHORT if short else FULL, authority):
+            print(deployed_table.full_line(row), flush=True)
+            rows.append(row)
+    out.rows += [dict(row.as_dict(), section="deployed") for row in rows]
     lines = ["", f"{report.machine()}; commit {report.commit()}.", "",
              *deployed_table.for_manual(rows)]
     print(*lines, sep="\n")

@@ -1,22 +1,27 @@
 """deployed_loads.py - the clients of `scripts/bench deployed`.
 
-kvstash-benchmark sends most loads. It cannot add WAIT to a write or connect for each request, so
-a thread of this program sends those."""
+kvstash-benchmark sends most loads. replay_client.c sends bulk pipelines, and all loads in which a
+side waits for replicas. A thread of this program connects for each request."""
+import bisect
 import concurrent.futures
 import contextlib
 import hashlib
+import os
 import random
 import select
-import socket
+import struct
 import threading
 import time
 import typing
 
+import cluster
 import harness
 import servers
 import tls
-from deployed_setups import OURS, Deployment
+from deployed_setups import Deployment
 
+REPLAY_CLIENT = os.path.join(os.path.dirname(servers.BENCHMARK), "tests", "bench", "replay_client")
+REPLAYED = 10000  # requests that it sends again and again
 KEY = "key:__rand_int__"
 QUEUE, CHANNEL = "queue", "news"
 CONSUMERS, SUBSCRIBERS = 32, 20
@@ -28,6 +33,7 @@ local tokens = math.min(100, (state[1] or 100) + 10 * (now - (state[2] or now)))
 if tokens < 1 then return 0 end
 redis.call('HSET', KEYS[1], 'tokens', tokens - 1, 'at', now)
 return redis.call('EXPIRE', KEYS[1], 600)"""
+FILL_BYTES = 8000  # of the values in a pipeline that fills
 POLL_S = 0.1  # a thread sees so soon that it is to stop
 
 
@@ -40,13 +46,18 @@ class Load(typing.NamedTuple):
     connections: int = 32  # 0: a new one for each request
     is_consumed: bool = False
     is_heard: bool = False
+    pipeline: int = 1  # requests that a client sends before it reads a reply
+    lasts_s: float = 0  # the server still works so long after a request
 
 
 LOADS = {
     "sessions": Load((4000, 0), 40000, 500, 70),
     "pages": Load((1500, 0), 600, 40000, 90),
     "one writer": Load((0,), 40000, 500, connections=1),
-    "expiring": Load((4000, 0), 1000000, command=("SET", KEY, 1, "PX", 200)),
+    "50 writers": Load((4000, 0), 40000, 500, connections=50),
+    "bulk SET": Load((0,), 40000, 100, connections=1, pipeline=10000),
+    "bulk GET": Load((0,), 40000, 500, 100, connections=1, pipeline=10000),
+    "expiring": Load((4000, 0), 1000000, command=("SET", KEY, 1, "PX", 200), lasts_s=0.25),
     "limiter": Load((4000, 0), 5000, command=(
         "EVALSHA", hashlib.sha1(TOKEN_BUCKET.encode()).hexdigest(), 1, KEY)),
     "queue": Load((2000, 0), command=("LPUSH", QUEUE, "j" * 400), is_consumed=True),
@@ -59,15 +70,43 @@ Work = typing.Callable[[threading.Event], list[float]]
 
 def may_refuse(d: Deployment) -> bool:
     """Redis 8.8 answers OOM now and then while it evicts."""
-    return d.name != OURS and "--maxmemory" in d.setup.options
+    return not d.is_ours and "--maxmemory" in d.setup.options
+
+
+def is_replayed(d: Deployment, load: Load) -> bool:
+    return d.setup.confirms or load.pipeline > 1
+
+
+def batch(d: Deployment, load: Load, keys: list[str]) -> bytes:
+    """For replay_client. In a cluster all its keys must belong to one primary."""
+    reads = [random.randrange(100) < load.reads_percent for _ in keys]
+    requests = [harness.encode("GET", key) if is_read else
+                harness.encode("SET", key, "v" * load.value_bytes)
+                for key, is_read in zip(keys, reads)]
+    if d.sends_wait and not all(reads):
+        requests.append(harness.encode("WAIT", 1, 0))
+    primary = bisect.bisect_left(d.last_slots, cluster.slot_of(keys[0]))
+    data = b"".join(requests)
+    return struct.pack("4I", primary, len(keys), len(requests) + sum(reads), len(data)) + data
+
+
+def batches_path(d: Deployment) -> str:
+    return os.path.join(d.primary.dir, "batches")
 
 
 def prepare(d: Deployment, load: Load) -> None:
-    assert d.primary.command("FLUSHALL", "SYNC") == "OK"
+    """kvstash-benchmark cannot fill a cluster; there the round that warms up does."""
+    for primary in d.primaries:
+        assert primary.command("FLUSHALL", "SYNC") == "OK"
     assert isinstance(d.primary.command("SCRIPT", "LOAD", TOKEN_BUCKET), bytes)
-    if load.value_bytes:
+    if load.value_bytes and len(d.primaries) == 1:
         servers.load(d.primary, "-t", "fill", "-k", load.keys, "-d", load.value_bytes,
-                     allows_errors=may_refuse(d))
+                     "-P", FILL_BYTES // load.value_bytes + 1, allows_errors=may_refuse(d))
+    if is_replayed(d, load):
+        keys = [f"key:{random.randrange(load.keys):012d}" for _ in range(REPLAYED)]
+        with open(batches_path(d), "wb") as f:
+            f.writelines(batch(d, load, keys[at:at + load.pipeline])
+                         for at in range(0, REPLAYED, load.pipeline))
 
 
 @contextlib.contextmanager
@@ -100,42 +139,6 @@ def connect_often(d: Deployment, rate: int) -> Work:
     return work
 
 
-def draw_request(d: Deployment, load: Load) -> tuple[bytes, int]:
-    """A request to a group, and the lines of its reply."""
-    key = f"key:{random.randrange(load.keys):012d}"
-    if random.randrange(100) < load.reads_percent:
-        return harness.encode("GET", key), 2
-    write = harness.encode("SET", key, "v" * load.value_bytes)
-    return (write, 1) if d.name == OURS else (write + harness.encode("WAIT", 1, 0), 2)
-
-
-def use_group(d: Deployment, load: Load, rate: int, sockets: list[socket.socket]) -> Work:
-    requests = [draw_request(d, load) for _ in range(10000)]
-
-    def work(stop: threading.Event) -> list[float]:
-        idle, waiting, took, due = list(sockets), {}, [], time.monotonic()
-        while waiting or not stop.is_set():
-            while idle and not stop.is_set() and due <= (now := time.monotonic()):
-                request, lines = random.choice(requests)
-                waiting[idle[-1]] = now, lines
-                idle.pop().sendall(request)
-                due += 1 / rate if rate else 0
-            may_send = idle and not stop.is_set()
-            pause_s = max(0.0, due - time.monotonic()) if may_send else harness.REPLY_S
-            readable = select.select(waiting, [], [], pause_s if waiting or may_send else 0)[0]
-            assert readable or may_send or not waiting, f"{d.name} does not answer"
-            for sock in readable:
-                reply, (begun, lines) = sock.recv(1 << 16), waiting.pop(sock)
-                assert reply[:1] not in (b"", b"-"), f"{d.name} answers {reply!r}"
-                if lines := lines - reply.count(b"\n"):
-                    waiting[sock] = begun, lines
-                else:
-                    took.append(time.monotonic() - begun)
-                    idle.append(sock)
-        return took
-    return work
-
-
 def listen(stack: contextlib.ExitStack, d: Deployment, count: int, *command: str) -> None:
     """So many subscribers read what comes, until the stack ends."""
     clients = [stack.enter_context(d.primary.connect()) for _ in range(count)]
@@ -162,9 +165,10 @@ def start(stack: contextlib.ExitStack, d: Deployment, load: Load, rate: int) -> 
             servers.load_meanwhile(d.primary, "-c", CONSUMERS, "BRPOP", QUEUE, 0.5))
     if load.connections == 0:
         return stack.enter_context(in_thread(connect_often(d, rate)))
-    if d.setup.is_group:
-        sockets = [stack.enter_context(d.primary.connect()).sock for _ in range(load.connections)]
-        return stack.enter_context(in_thread(use_group(d, load, rate, sockets)))
+    if is_replayed(d, load):
+        return stack.enter_context(servers.client_meanwhile(
+            [REPLAY_CLIENT, batches_path(d), load.connections, rate,
+             *(primary.port for primary in d.primaries)]))
     what = load.command or ("-t", "mixed", "--reads", load.reads_percent, "-d", load.value_bytes)
     return stack.enter_context(servers.load_meanwhile(
         d.primary, *d.client_options(), "-c", load.connections, "-k", load.keys, "--rate", rate,

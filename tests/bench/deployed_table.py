@@ -8,6 +8,9 @@ import spread
 from deployed_setups import OURS
 
 LISTED_ABOVE = 1.25  # the manual has the rows above this ratio
+UNSTABLE = "~"
+LEGEND = (f"A cell has kv-stash's figure, then the better peer's. {UNSTABLE} marks a ratio that "
+          "did not become stable.")
 
 
 class Sample(typing.NamedTuple):
@@ -18,6 +21,11 @@ class Sample(typing.NamedTuple):
     p50_us: float | None = None
     p99_us: float | None = None
     per_s: float | None = None
+    had_log: bool = False
+    waited: bool = False  # for a replica
+
+
+FIGURES, PROMISES = Sample._fields[:-2], Sample._fields[-2:]
 
 
 class Row(typing.NamedTuple):
@@ -25,8 +33,11 @@ class Row(typing.NamedTuple):
     unit: str
     rounds: dict[str, list[Sample]]  # by program
 
+    def values(self, program: str, field: str) -> list:
+        return [getattr(sample, field) for sample in self.rounds[program]]
+
     def median(self, program: str, field: str) -> float | None:
-        found = [getattr(sample, field) for sample in self.rounds[program]]
+        found = self.values(program, field)
         return None if None in found else statistics.median(found)
 
     @property
@@ -40,11 +51,34 @@ class Row(typing.NamedTuple):
 
     @property
     def ratio(self) -> spread.Ratio:
-        return spread.Ratio.of(self.ratios)
+        return spread.Ratio.around_median(self.ratios)
+
+    @property
+    def is_stable(self) -> bool:
+        return spread.is_stable(self.ratios)
+
+    @property
+    def marked_ratio(self) -> str:
+        return str(self.ratio) if self.is_stable else f"{self.ratio} {UNSTABLE}"
+
+    @property
+    def is_even(self) -> bool:
+        """Both sides have promised the same in every round."""
+        return all(self.values(OURS, field) == self.values(self.peer, field) for field in PROMISES)
 
     def pair(self, field: str) -> str:
         ours, theirs = (self.median(name, field) for name in (OURS, self.peer))
         return "" if ours is None else f"{report.number(ours)} / {report.number(theirs)}"
+
+    def promise(self, field: str) -> str:
+        found = (self.values(name, field) for name in (OURS, self.peer))
+        return " / ".join("yes" if all(kept) else "partly" if any(kept) else "no" for kept in found)
+
+    def as_dict(self) -> dict:
+        return {"what": self.name, "unit": self.unit, "peer": self.peer, "verdict": "",
+                "ratio": self.ratio.median, "spread": self.ratio, "is_stable": self.is_stable,
+                "rounds": {program: [sample._asdict() for sample in samples]
+                           for program, samples in self.rounds.items()}}
 
 
 def line(*cells: object) -> str:
@@ -55,24 +89,34 @@ def head(*names: str) -> list[str]:
     return [line(*names), "|---" * len(names) + "|"]
 
 
-FULL_HEAD = head("row", "unit", "time", "wake-ups", "bytes to disk", "p50, us", "p99, us",
-                 "a second", "the better peer", "ratio")
+FULL_HEAD = head("row", "log", "waits", "unit", "time", "wake-ups", "bytes to disk", "p50, us",
+                 "p99, us", "a second", "the better peer", "rounds", "ratio")
 
 
 def full_line(row: Row) -> str:
-    return line(row.name, row.unit, *map(row.pair, Sample._fields), row.peer, row.ratio)
+    return line(row.name, *map(row.promise, PROMISES), row.unit, *map(row.pair, FIGURES), row.peer,
+                len(row.ratios), row.marked_ratio)
+
+
+def mean(rows: list[Row]) -> spread.Ratio:
+    """Rows differ in their rounds, so each is dealt into as many parts as the shortest can fill."""
+    parts = [[statistics.median(row.ratios[first::spread.ROUNDS]) for row in rows]
+             for first in range(spread.ROUNDS)]
+    return spread.Ratio.of(map(statistics.geometric_mean, parts))
 
 
 def for_manual(rows: list[Row]) -> list[str]:
-    """The mean, the worst row, and all rows above LISTED_ABOVE, within the manual's columns."""
+    """The means, the worst row, and all rows above LISTED_ABOVE, within the manual's columns."""
     rows = sorted(rows, key=lambda row: row.ratio.median, reverse=True)
-    mean = spread.Ratio.of(map(statistics.geometric_mean, zip(*(row.ratios for row in rows))))
-    listed = [line(row.name, row.ratio, row.pair("p50_us"), row.pair("p99_us"))
+    even = [row for row in rows if row.is_even]
+    means = (f"{manual.DEPLOYED}: geometric mean", rows), ("rows with equal log and waits", even)
+    listed = [line(row.name, *map(row.promise, PROMISES), row.marked_ratio, row.pair("p99_us"))
               for row in rows if row.ratio.median > LISTED_ABOVE]
     return [*head("what", "the better peer", "ratio"),
-            line(f"{manual.DEPLOYED}: geometric mean", "that of each row", mean),
+            *(line(what, "that of each row", mean(those)) for what, those in means if those),
             line(f"{manual.WORST_DEPLOYED}: {rows[0].name}", rows[0].peer, rows[0].ratio),
             "", f"Of {len(rows)} rows, {sum(row.ratio.wins for row in rows)} win, "
                 f"{sum(row.ratio.loses for row in rows)} lose, and {len(listed)} are above "
-                f"{LISTED_ABOVE}.",
-            *(["", *head("row", "ratio", "p50, us", "p99, us"), *listed] if listed else [])]
+                f"{LISTED_ABOVE}. {sum(not row.is_stable for row in rows)} did not become stable "
+                f"({UNSTABLE}).",
+            *(["", *head("row", "log", "waits", "ratio", "p99, us"), *listed] if listed else [])]

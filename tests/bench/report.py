@@ -1,6 +1,7 @@
 """report.py - the rows of a benchmark as Markdown and JSON, with the machine, the commit and the date above them."""
 import os
 import platform
+import shlex
 import statistics
 import subprocess
 import time
@@ -90,7 +91,7 @@ class Report:
     def section(self, name, title):
         self._section = name
         peer = "--peer %s " % os.path.basename(self._peer) if self._is_other else ""
-        command = " ".join(["scripts/bench", *["--short"] * self.short, peer + name, *self._words])
+        command = " ".join(["scripts/bench", *["--short"] * self.short, peer + name, *map(shlex.quote, self._words)])
         print("\n### %s\n\n%s\n" % (title, command), flush=True)
 
     def note(self, text):

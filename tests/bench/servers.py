@@ -132,9 +132,13 @@ def spent_ns(server):
             return sum(map(_spent_ns_of, server.processes()))
 
 
-def _start_load(server, options, urgent):
-    command = pinned("1", ["nice", "-n", "-20"] * urgent + [BENCHMARK, "--json", "-p", str(server.port)] + [str(o) for o in options])
+def _start_client(words, urgent):
+    command = pinned("1", ["nice", "-n", "-20"] * urgent + [str(word) for word in words])
     return subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+
+
+def _benchmark(server, options):
+    return [BENCHMARK, "--json", "-p", server.port, *options]
 
 
 def _results_of(process, allows_errors):
@@ -150,7 +154,7 @@ def _results_of(process, allows_errors):
 def load(server, *options, urgent=False, allows_errors=False):
     """Runs kvstash-benchmark on core 1; its results, one dict each. urgent: with precedence there, if that is allowed, because
     what else runs on the generator's core would count as the server's latency. allows_errors: error replies do not fail it."""
-    return _results_of(_start_load(server, options, urgent), allows_errors)
+    return _results_of(_start_client(_benchmark(server, options), urgent), allows_errors)
 
 
 def _catches(pid, number):
@@ -158,10 +162,15 @@ def _catches(pid, number):
         return int(f.read().split("SigCgt:")[1].split()[0], 16) >> (number - 1) & 1
 
 
-@contextlib.contextmanager
 def load_meanwhile(server, *options, allows_errors=False):
     """Runs one test as long as the with-block. Afterwards the dict has its result, so percentiles are those of the whole run."""
-    process, result = _start_load(server, ("--seconds", RUN_S, *options), urgent=True), {}
+    return client_meanwhile(_benchmark(server, ("--seconds", RUN_S, *options)), allows_errors)
+
+
+@contextlib.contextmanager
+def client_meanwhile(words, allows_errors=False):
+    """The same with any program that ends at SIGUSR1, and prints its result as JSON."""
+    process, result = _start_client(words, urgent=True), {}
     try:
         harness.wait_for("the load has begun", lambda: process.poll() is not None or _catches(process.pid, signal.SIGUSR1))
         yield result
