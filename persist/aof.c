@@ -379,7 +379,7 @@ then_first(struct aof *a, int error)
     }
     aof_use_tail(a, &a->fresh);
     a->published = true;
-    log_merge_open(&a->merge, a->p->engine.region, SHM_RING_FILE, a->tail.last + 1, feed_needs(a->p->feed));
+    log_merge_open(&a->merge, a->p->engine.region, a->tail.last + 1, feed_needs(a->p->feed));
     aof_publish_place(a);
     aof_set_durable(a, a->tail.last, a->tail.offset);
     aof_tell_size(a);

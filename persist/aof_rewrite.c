@@ -277,7 +277,7 @@ then_after_cut(struct aof *a, int error)
     a->published = false;
     aof_forget_groups(a);
     aof_use_tail(a, &a->fresh);
-    log_merge_open(&a->merge, a->p->engine.region, SHM_RING_FILE, a->base_ticket, feed_needs(a->p->feed));
+    log_merge_open(&a->merge, a->p->engine.region, a->base_ticket, feed_needs(a->p->feed));
     a->durable = a->tail.last;
     a->durable_end = a->tail.offset;
     a->base_first = a->tail.sequence;

@@ -6,26 +6,21 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
+#include "lib/topology/data_token.h"
+#include "persist/aof.h"
+#include "replication/replica/loans.h"
+#include "replication/replica/managed.h"
 #include "replication/replica/quorum.h"
 #include "runtime/exec/exec_refuse.h"
-#include "persist/aof.h"
-#include "persist/aof_render.h"
-#include "persist/log_merge.h"
-#include "lib/topology/data_token.h"
-#include "replication/replica/managed.h"
-#include "runtime/memory/room.h"
+#include "runtime/server/log_render.h"
 #include "runtime/server/order.h"
 #include "runtime/server/process.h"
 #include "shm/alloc/shm_back.h"
 #include "shm/shm_proc.h"
 
-#define GROUP_BYTES (256u << 10)
-#define TURN_BYTES (4u << 20)      /* at most in one call, because other work waits */
-#define WARN_EVERY_NS 1000000000LL /* between two warnings about a lack of memory */
-#define DENSE_NS 1500000           /* a pause, and the lateness of its timer */
-#define NO_MARK UINT64_MAX         /* the stream's mark while nobody reads the rings for it */
-
-#define GETACK "*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n"
+#define TURN_BYTES (4u << 20) /* at most in one call, because other work waits */
+#define DENSE_NS 1500000      /* a pause, and the lateness of its timer */
+#define NO_MARK UINT64_MAX    /* the stream's mark while nobody reads the rings for it */
 
 /* The records before the ticket `next` reach this position. */
 struct sample {
@@ -36,25 +31,19 @@ struct sample {
 struct feed {
     struct persister *p;
     struct replica_sh *sh;
-    struct shm_stream stream;
-    struct log_merge merge;
+    struct loans_sh *loans;
+    struct stream_feed feed;
     bool on;
-    int64_t db; /* that the stream has selected; AOF_RENDER_NO_DB: the next command selects one */
-    uint64_t shown;  /* the stream has published all records before this ticket */
-    bool unreleased; /* the writers have not got back the room of all that it has read */
+    bool is_lent;   /* then workers may change what `feed` leads to */
+    uint64_t until; /* the ticket of a snapshot that the stream has not reached; or UINT64_MAX */
     /* before the last attempt at a snapshot point, the server applied a primary's stream */
     bool applies;
-    bool cuts; /* a snapshot was made at merge.until, and the stream does not reach it yet */
     struct loading_stream place; /* of the last snapshot */
     struct token_position cut;   /* likewise */
     struct sample ahead; /* the append-only file had not reached it at the last feed_position */
-    uint64_t asked;      /* the value of replica_sh.asks that the last or the next GETACK answers */
-    /* the next GETACK follows when the stream has all records before this ticket; 0: none is due */
-    uint64_t ask_at;
-    uint64_t last_getack_end; /* end of the last GETACK for replies that wait */
-    int64_t pinged_ns, warned_ns;
-    bool has_published;      /* it has published more since it last woke the replicator */
+    int64_t pinged_ns;
     uint64_t records;        /* that it has read since the last turn */
+    uint64_t pushes;         /* loans_sh's at the last turn */
     int64_t found_ns;        /* when a turn last had records */
     uint64_t newest_replica; /* the newest replica at the last ping: replica_newest */
     uint64_t handover;       /* votes_sh.handover at the last ping */
@@ -68,21 +57,31 @@ feed_open(struct persister *p)
         return NULL;
     f->p = p;
     f->sh = replica_shared(p->engine.control);
+    f->loans = loans_shared(p->engine.control);
+    f->until = UINT64_MAX;
+    stream_feed_open(&f->feed, &p->engine, true);
+    loans_take_back(&p->engine, &f->loans->is_feed_lent);
     return f;
 }
 
 void
 feed_close(struct feed *f)
 {
-    if (f->on)
-        log_merge_close(&f->merge);
+    stream_feed_rest(&f->feed);
     free(f);
 }
 
 uint64_t
 feed_needs(const struct feed *f)
 {
-    return f->on ? f->merge.reader.expected : UINT64_MAX;
+    return f->on ? shm_stream_place(&f->sh->stream).mark + 1 : UINT64_MAX;
+}
+
+static struct shm_ring_reader *
+reader_of(const struct feed *f)
+{
+    xassert(!f->is_lent);
+    return &f->feed.sh->reader;
 }
 
 /* ---- on and off ------------------------------------------------------------------------------ */
@@ -96,7 +95,7 @@ first_ticket(struct feed *f)
     struct shm_error e;
     if (shm_ring_used_for(r, SHM_RING_STREAM) && mark != NO_MARK)
         return mark + 1; /* continues after a dead persister */
-    shm_stream_publish(&f->stream, NO_MARK);
+    shm_stream_publish(&f->feed.stream, NO_MARK);
     if (!shm_ring_commit(r, heritage_rings(f->p->heritage), &e) ||
         !shm_ring_switch(r, f->p->engine.slot, SHM_RING_STREAM, true, &e)) {
         log_warning("cannot serve replicas: %s", e.text);
@@ -111,17 +110,13 @@ feed_start(struct feed *f)
     struct shm_region *r = f->p->engine.region;
     if (!shm_back(r, f->sh->stream.span, sizeof f->sh->stream.span))
         return;
-    shm_stream_take_over(&f->stream, r, &f->sh->stream, f->p->engine.slot);
+    shm_stream_take_over(&f->feed.stream, r, &f->sh->stream, f->p->engine.slot);
     uint64_t first = first_ticket(f);
     if (first == 0)
         return;
-    log_merge_open(
-        &f->merge, r, SHM_RING_STREAM, first, aof_needs_rings(f->p->aof) ? 0 : UINT64_MAX);
-    shm_stream_publish(&f->stream, first - 1);
-    tickets_forget(&f->sh->tickets);
-    atomic_store(&f->sh->quiet_to, 0);
-    f->db = AOF_RENDER_NO_DB;
-    f->on = f->unreleased = true;
+    stream_feed_begin(&f->feed, first, aof_needs_rings(f->p->aof) ? 0 : UINT64_MAX);
+    atomic_store(&f->loans->is_feed_used, 0);
+    f->on = true;
     /* As in Redis, the first PING can wait. A quorum needs it at once. */
     f->pinged_ns = quorum_needs_replicas(&f->p->engine) ? 0 : clock_ns();
 }
@@ -133,87 +128,76 @@ feed_stop(struct feed *f, bool keep)
     struct shm_region *r = f->p->engine.region;
     struct shm_error e;
     shm_ring_switch(r, f->p->engine.slot, SHM_RING_STREAM, false, &e);
-    log_merge_close(&f->merge);
-    f->on = f->cuts = false;
+    stream_feed_rest(&f->feed);
+    f->on = false;
+    f->until = UINT64_MAX;
     if (!keep)
-        shm_stream_reset(&f->stream, f->stream.at, NO_MARK);
+        shm_stream_reset(&f->feed.stream, f->feed.stream.at, NO_MARK);
     atomic_store(&f->p->engine.control->stream_bytes, shm_stream_memory(&f->sh->stream));
     if (!aof_needs_rings(f->p->aof)) /* releases the records that nobody will read */
-        shm_ring_open(&f->merge.reader, r, atomic_load(&r->header->ticket), UINT64_MAX);
+        shm_ring_open(reader_of(f), r, atomic_load(&r->header->ticket), UINT64_MAX);
+}
+
+/* ---- the loan to the workers ----------------------------------------------------------------- */
+
+/* Call it before any use of the feed. After a worker's death in the feed, this process continues as
+ * it would after that of a persister. */
+static void
+take_back(struct feed *f)
+{
+    if (!f->is_lent)
+        return;
+    f->is_lent = false;
+    loans_take_back(&f->p->engine, &f->loans->is_feed_lent);
+    if (!atomic_load(&f->loans->is_feed_used)) {
+        stream_feed_resume(&f->feed);
+        return;
+    }
+    feed_start(f);
+    xassert(!atomic_load(&f->loans->is_feed_used)); /* the stream has its memory already */
+}
+
+/* Workers know nothing of a snapshot's ticket. With appendfsync always each write wakes this
+ * process anyway, and the positions in the file must be exact (feed_position). */
+static void
+lend(struct feed *f)
+{
+    if (f->until != UINT64_MAX || aof_holds_replies(f->p->aof) || f->p->draining)
+        return;
+    f->is_lent = true;
+    atomic_store(&f->loans->is_feed_lent, 1);
 }
 
 /* ---- reading --------------------------------------------------------------------------------- */
 
-/* Publishes the bytes that were appended. */
-static void
-publish_stream(struct feed *f)
-{
-    f->shown = f->merge.reader.expected;
-    shm_stream_publish(&f->stream, f->shown - 1);
-    f->has_published = true;
-}
-
-/* This is not part of `publish_stream`, so that a write and its GETACK leave in one packet. */
+/* The caller chooses the moment, so that a write and its GETACK leave in one packet. */
 static void
 wake_replicator(struct feed *f)
 {
-    const struct heritage *h = f->p->heritage;
-    unsigned replicator = heritage_first(h, SHM_PROC_REPLICATOR);
-    struct shm_slot_sh *slot = &f->p->engine.region->slots[replicator];
-    if (!f->has_published)
-        return;
-    f->has_published = false;
-    /* pairs with the replicator's check after it has set `sleeping` */
-    atomic_thread_fence(memory_order_seq_cst);
-    if (atomic_load_explicit(&slot->sleeping, memory_order_relaxed) &&
-        atomic_exchange(&slot->sleeping, 0))
-        process_want(h, replicator, SHM_PROC_WANTED_LOOK);
+    if (f->feed.has_published)
+        stream_feed_wake_replicator(f->p->heritage);
+    f->feed.has_published = false;
 }
 
+/* The rings need not keep published records. While there is an append-only file, that releases
+ * them. */
 static void
-release_rings(struct feed *f, const struct log_group *g)
+release_rings(struct feed *f)
 {
-    if (aof_needs_rings(f->p->aof)) {
-        f->unreleased = true;
-        return;
-    }
-    f->unreleased = !shm_ring_release(&f->merge.reader, g->cursor, g->spilled || f->unreleased);
+    struct shm_ring_reader *q = reader_of(f);
+    q->spilled = aof_needs_rings(f->p->aof) || !shm_ring_release(q, q->cursor, q->spilled);
 }
 
-/* Limits the rate: in a full region each group may fail, a thousand times a second. */
-static void
-log_no_memory(struct feed *f)
-{
-    int64_t now = clock_ns();
-    if (now - f->warned_ns < WARN_EVERY_NS)
-        return;
-    f->warned_ns = now;
-    log_warning("no memory for the replication stream: replicas will need a full sync");
-}
-
-/* Moves one group of records from the rings to the stream. True: there are more. */
+/* Moves one group of the records before a ticket to the stream, but none past a snapshot's ticket.
+ * True: there are more. */
 static bool
-append_next_group(struct feed *f)
+append_next_group(struct feed *f, uint64_t until)
 {
-    struct log_group *g = log_merge_group(&f->merge);
-    if (!g)
-        return true; /* private memory is short: the rings keep it */
-    g->db = f->db;
-    enum shm_ring_result got = log_merge_take(&f->merge, g, GROUP_BYTES);
-    f->db = g->db;
-    f->records += g->records;
-    size_t n = buf_pending(&g->bytes) - AOF_GROUP_LINE;
-    room_for_stream(&f->p->engine, n);
-    if (n > 0 && !shm_stream_append(&f->stream, buf_head(&g->bytes) + AOF_GROUP_LINE, n)) {
-        log_no_memory(f);
-        f->db = AOF_RENDER_NO_DB;
-    }
-    if (f->merge.reader.expected != f->shown)
-        publish_stream(f);
-    if (g->records > 0) /* the rings need not keep published records */
-        release_rings(f, g);
-    log_merge_done(&f->merge, g);
-    return got != SHM_RING_EMPTY;
+    const uint64_t first = reader_of(f)->expected;
+    const bool has_all = stream_feed_group(&f->feed, until < f->until ? until : f->until);
+    f->records += reader_of(f)->expected - first;
+    release_rings(f);
+    return !has_all;
 }
 
 /* The ticket that the next commit will get. */
@@ -224,17 +208,6 @@ next_ticket(const struct feed *f)
 }
 
 /* ---- the stream's own commands --------------------------------------------------------------- */
-
-static void
-append_command(struct feed *f, const char *command)
-{
-    if (atomic_load(&f->sh->quiet_to) != f->stream.at)
-        atomic_store(&f->sh->quiet_from, f->stream.at);
-    if (!shm_stream_append(&f->stream, command, strlen(command)))
-        return;
-    atomic_store(&f->sh->quiet_to, f->stream.at);
-    publish_stream(f);
-}
 
 static bool
 has_quorum(const struct feed *f)
@@ -248,7 +221,7 @@ append_ping_with(struct feed *f, const char *prefix, uint64_t number)
     char word[32], text[64];
     int n = snprintf(word, sizeof word, "%s%lu", prefix, (unsigned long)number);
     snprintf(text, sizeof text, "*2\r\n$4\r\nPING\r\n$%d\r\n%s\r\n", n, word);
-    append_command(f, text);
+    stream_feed_command(&f->feed, text);
 }
 
 /* In a group that votes, a PING carries the primary's token, and names its successor during a
@@ -258,7 +231,7 @@ append_ping(struct feed *f)
 {
     uint64_t token = atomic_load(&votes_shared(f->p->engine.control)->primary_token);
     if (token == 0) {
-        append_command(f, "*1\r\n$4\r\nPING\r\n");
+        stream_feed_command(&f->feed, "*1\r\n$4\r\nPING\r\n");
         return;
     }
     append_ping_with(f, VOTES_MARK, token);
@@ -297,35 +270,20 @@ is_stepping_down(const struct engine *e)
 }
 
 static void
-append_pings_and_getacks(struct feed *f)
+append_due_ping(struct feed *f)
 {
     int64_t now = clock_ns();
-    uint64_t asked = atomic_load(&f->sh->asks);
     /* A lease needs pings. Without them the offset stands still, so a replica can catch up
      * fully. */
     bool pings = votes_needs_lease(&f->p->engine) || !exec_keeps_all(&f->p->engine);
-    if (atomic_load(&f->sh->failover.state) != FAILOVER_NONE && !votes_on(&f->p->engine))
+    if (stream_feed_must_be_still(&f->feed) || is_stepping_down(&f->p->engine) ||
+        !is_ping_due(f, now) || replica_count_connected(f->sh) == 0 || !pings)
         return;
-    if (!is_stepping_down(&f->p->engine) && is_ping_due(f, now) &&
-        replica_count_connected(f->sh) > 0 && pings) {
-        f->pinged_ns = now;
-        append_ping(f);
-        if (managed_on(&f->p->engine) &&
-            !has_quorum(f)) /* acknowledgements prolong the lease (replicator/lease.h) */
-            append_command(f, GETACK);
-    }
-    if (has_quorum(f) && f->stream.at != f->last_getack_end) { /* replies wait for it */
-        append_command(f, GETACK);
-        f->last_getack_end = f->stream.at;
-    }
-    if (asked != f->asked && f->ask_at == 0) {
-        f->asked = asked;
-        f->ask_at = next_ticket(f);
-    }
-    if (f->ask_at != 0 && f->merge.reader.expected >= f->ask_at) {
-        f->ask_at = 0;
-        append_command(f, GETACK);
-    }
+    f->pinged_ns = now;
+    append_ping(f);
+    /* acknowledgements prolong the lease (replicator/lease.h) */
+    if (managed_on(&f->p->engine) && !has_quorum(f))
+        stream_feed_command(&f->feed, STREAM_FEED_GETACK);
 }
 
 /* ---- positions for a group's files ----------------------------------------------------------- */
@@ -345,8 +303,8 @@ take_sample(const struct feed *f)
     if (managed)
         p.group = data_token_managed_id(managed_shared(f->p->engine.control)->group);
     if (f->on) {
-        p.offset = f->stream.at;
-        return (struct sample){p, f->merge.reader.expected};
+        p.offset = f->feed.stream.at;
+        return (struct sample){p, reader_of(f)->expected};
     }
     /* After repl-backlog-ttl the stream pauses. Later writes lie beyond its end, and so beyond all
      * former replicas. The next replica's offset passes this one with its first PING. */
@@ -360,17 +318,15 @@ take_sample(const struct feed *f)
     return copied || applies ? (struct sample){p, next_ticket(f)} : (struct sample){0};
 }
 
-/* Brings the stream up to this ticket, but not past a snapshot's. */
+/* Brings the stream up to this ticket, as far as that is possible now. */
 static void
 append_groups_until(struct feed *f, uint64_t next)
 {
-    uint64_t until = f->merge.until, read = 0;
-    f->merge.until = next < until ? next : until;
-    while (f->merge.reader.expected < f->merge.until && f->merge.reader.expected != read) {
-        read = f->merge.reader.expected;
-        append_next_group(f);
+    for (uint64_t read = 0; reader_of(f)->expected != read;) {
+        read = reader_of(f)->expected;
+        if (!append_next_group(f, next))
+            return;
     }
-    f->merge.until = until;
 }
 
 struct token_position
@@ -378,6 +334,7 @@ feed_position(struct feed *f, uint64_t next)
 {
     if (!votes_needs_lease(&f->p->engine))
         return (struct token_position){0};
+    take_back(f);
     if (f->on)
         append_groups_until(f, next);
     if (f->ahead.next > next)
@@ -403,14 +360,14 @@ set_snapshot_offset(struct feed *f, uint64_t offset, uint64_t db)
     f->place = (struct loading_stream){.offset = offset, .db = db};
     f->cut.offset = offset;
     memcpy(f->place.id, ids.id, sizeof f->place.id);
-    f->cuts = false;
-    f->merge.until = UINT64_MAX;
-    f->db = AOF_RENDER_NO_DB; /* a replica that starts there has selected no database */
+    f->until = UINT64_MAX;
+    f->feed.sh->db = LOG_RENDER_NO_DB; /* a replica that starts there has selected no database */
 }
 
 void
 feed_before_cut(struct feed *f)
 {
+    take_back(f); /* so that no worker passes the snapshot point */
     f->applies = replica_role(f->sh).host[0] && replica_has_data(f->sh);
     f->cut = take_sample(f).position;
 }
@@ -419,9 +376,9 @@ void
 feed_cut(struct feed *f, uint64_t ticket, const uint64_t applied[2])
 {
     f->place = (struct loading_stream){0};
-    f->cuts = f->on;
+    xassert(!f->is_lent);
     if (f->on)
-        f->merge.until = ticket;
+        f->until = ticket;
     else if (f->applies)
         set_snapshot_offset(f, applied[0], applied[1]);
 }
@@ -430,14 +387,14 @@ feed_cut(struct feed *f, uint64_t ticket, const uint64_t applied[2])
 static void
 check_snapshot_point(struct feed *f)
 {
-    if (f->cuts && f->merge.reader.expected >= f->merge.until)
-        set_snapshot_offset(f, f->stream.at, 0);
+    if (reader_of(f)->expected >= f->until)
+        set_snapshot_offset(f, f->feed.stream.at, 0);
 }
 
 const struct loading_stream *
 feed_place(const struct feed *f)
 {
-    return f->cuts ? NULL : &f->place;
+    return f->until != UINT64_MAX ? NULL : &f->place;
 }
 
 /* ---- regular work ---------------------------------------------------------------------------- */
@@ -469,8 +426,7 @@ was_left_on(const struct feed *f)
 bool
 feed_is_caught_up(const struct feed *f)
 {
-    return !f->on || replica_count_connected(f->sh) == 0 ||
-        f->merge.reader.expected >= next_ticket(f);
+    return !f->on || replica_count_connected(f->sh) == 0 || feed_needs(f) >= next_ticket(f);
 }
 
 /* Sets whether a worker must wake this process after its next commit. */
@@ -488,7 +444,7 @@ feed_sleep(struct feed *f)
     if (!f->on)
         return true;
     feed_ask_for_wake(f, true);
-    if (next_ticket(f) <= f->merge.reader.expected)
+    if (next_ticket(f) <= feed_needs(f))
         return true;
     feed_ask_for_wake(f, has_quorum(f));
     return false;
@@ -508,6 +464,16 @@ has_dense_writes(struct feed *f)
     return is_dense;
 }
 
+/* With a quorum every client's write waits. If workers have fed the stream since the last turn, a
+ * pause's timer would only take their work away. */
+static bool
+do_workers_feed_all(struct feed *f)
+{
+    const uint64_t before = f->pushes;
+    f->pushes = atomic_load(&f->loans->pushes);
+    return f->pushes != before && has_quorum(f);
+}
+
 /* A primary has left this region, and the server has started as a replica. The writes that it
  * applies must not enter the rings as a stream: after a promotion it would send them again. */
 static void
@@ -523,6 +489,7 @@ bool
 feed_turn(struct feed *f)
 {
     struct upstream_sh *l = &f->sh->upstream;
+    take_back(f);
     bool reads = atomic_load(&l->reads) != 0,
          wanted = !reads && (atomic_load(&f->sh->wanted) != 0 || has_quorum(f));
     bool left = was_left_on(f), more = true;
@@ -530,7 +497,7 @@ feed_turn(struct feed *f)
         feed_start(f);
     else if (wanted && !f->on)
         try_to_start(f);
-    else if (!wanted && f->on && (!reads || f->merge.reader.expected >= next_ticket(f)))
+    else if (!wanted && f->on && (!reads || reader_of(f)->expected >= next_ticket(f)))
         feed_stop(f, reads);
     else if (reads && !f->on)
         end_stream_of_former_primary(f);
@@ -543,24 +510,28 @@ feed_turn(struct feed *f)
      * each write from now on ends it. It still serves the housekeeper, which wakes nobody. */
     if (has_quorum(f))
         feed_ask_for_wake(f, true);
-    uint64_t from = f->stream.at, read;
+    uint64_t from = f->feed.stream.at, read;
+    stream_feed_take_asks(&f->feed);
     /* Stops at a record that is not committed yet: its writer may be dead, and the persister has
      * other work. */
     do {
-        read = f->merge.reader.expected;
-        more = append_next_group(f);
+        read = reader_of(f)->expected;
+        more = append_next_group(f, UINT64_MAX);
         check_snapshot_point(f);
         if (more)
             wake_replicator(f);
-    } while (more && f->merge.reader.expected != read && f->stream.at - from < TURN_BYTES);
-    tickets_note(&f->sh->tickets, f->merge.reader.expected - 1, f->stream.at);
-    append_pings_and_getacks(f);
-    wake_replicator(f);
+    } while (more && reader_of(f)->expected != read && f->feed.stream.at - from < TURN_BYTES);
+    stream_feed_note_tickets(&f->feed);
+    append_due_ping(f);
+    const bool owes_getack = !stream_feed_getack(&f->feed);
     replica_trim(
-        f->sh, &f->stream, (uint64_t)config_number(&f->p->engine, PARAM_REPL_BACKLOG_SIZE));
-    const bool pauses = has_dense_writes(f);
+        f->sh, &f->feed.stream, (uint64_t)config_number(&f->p->engine, PARAM_REPL_BACKLOG_SIZE));
+    if (!more && !reads)
+        lend(f);
+    wake_replicator(f);
+    const bool is_dense = has_dense_writes(f), pauses = !do_workers_feed_all(f) && is_dense;
     /* The append-only file has asked for a wake-up, with which each write would end the pause. */
     if (pauses && !has_quorum(f) && !aof_holds_replies(f->p->aof))
         feed_ask_for_wake(f, false);
-    return more || reads || pauses;
+    return more || reads || pauses || owes_getack;
 }

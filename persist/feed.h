@@ -1,12 +1,12 @@
-/* feed.h - turns the log rings into the replication stream (replica/replica.h).
+/* feed.h - the persister starts and stops the replication stream, and feeds it
+ * (replica/stream_feed.h).
  *
- * The feed reads the rings with a reader of its own, so it and the append-only file never wait for
- * each other. A ring's writer gets its room back when both have read it. The feed appends the
- * records to the stream as commands, in groups: a millisecond apart under load, and at once if
- * replies wait for them. It adds PING and REPLCONF GETACK itself.
+ * It appends records in groups: a millisecond apart under load, and at once if replies wait for
+ * them. It adds the PINGs, finds the offsets of snapshots, releases the rings and trims the stream.
+ * Between its turns it lends the feed to the workers (replica/loans.h).
  *
- * Process: persister, main thread. Locks: none; those of all shards once, when the first replica
- * connects. Crash: a successor continues after the last published group.
+ * Process: persister, main thread. Locks: STREAM, for a moment; those of all shards once, when the
+ * first replica connects. Crash: a successor continues after the last published group.
  */
 #ifndef KVSTASH_PERSIST_FEED_H
 #define KVSTASH_PERSIST_FEED_H

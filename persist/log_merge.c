@@ -8,7 +8,7 @@
  *
  * Groups are kept with their memory, so that a busy log allocates nothing: a sync ends a second's groups at once, the next second needs as
  * many, and new memory would cost a fault for each page. Writing them and letting the rings go on is aof_write.c's
- * job, their text aof_render.c's.
+ * job, their text log_render.c's.
  */
 #include "persist/log_merge.h"
 
@@ -17,18 +17,16 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "persist/aof_render.h"
+#include "runtime/server/log_render.h"
 
 #define SPARES_BYTES (2u << 20) /* of the groups that are kept however long nobody takes them */
 #define SPARE_BYTES (512u << 10) /* a larger buffer is freed, so the snapshot and the other reader can use its memory */
 #define SPARE_NS 5000000000LL    /* a steady load takes each group again within this time, also if syncs are uneven */
-#define WAIT_LOOKS 200u        /* a record that is under way is there in less than a microsecond, unless its writer was stopped */
 
 void
-log_merge_open(struct log_merge *m, struct shm_region *r, enum shm_ring_use use, uint64_t expected, uint64_t keep)
+log_merge_open(struct log_merge *m, struct shm_region *r, uint64_t expected, uint64_t keep)
 {
     shm_ring_open(&m->reader, r, expected, keep);
-    m->use = use;
     m->until = UINT64_MAX;
     m->behind = keep < expected;
 }
@@ -90,7 +88,7 @@ log_merge_group(struct log_merge *m)
     g->records = 0;
     g->flushes = 0;
     g->since_ns = clock_ns();
-    g->db = AOF_RENDER_NO_DB;
+    g->db = LOG_RENDER_NO_DB;
     g->spilled = false;
     g->next = NULL;
     memcpy(g->cursor, m->reader.cursor, m->reader.slots * sizeof g->cursor[0]);
@@ -134,7 +132,7 @@ add_record(struct log_merge *m, struct log_group *g, const struct shm_record_sh 
         buf_append(&g->bytes, line, aof_stamp_render(line, second));
     size_t commands = g->bytes.len;
     const char *payload = shm_ring_payload(&m->reader, record, &m->room);
-    unsigned flushes = payload ? aof_render(&g->bytes, payload, record, m->use, &g->db) : 0;
+    unsigned flushes = payload ? log_render(&g->bytes, payload, record, SHM_RING_FILE, &g->db) : 0;
     if (m->room.cap > SPARE_BYTES)
         buf_destroy(&m->room);
     if (!payload || buf_failed(&g->bytes)) {
@@ -159,14 +157,8 @@ log_merge_take(struct log_merge *m, struct log_group *g, size_t limit)
 {
     enum shm_ring_result got = SHM_RING_RECORD;
     const struct shm_record_sh *record;
-    unsigned looks = 0;
     m->reader.spilled = false;
-    while (g->bytes.len < limit) {
-        got = m->reader.expected < m->until ? shm_ring_next(&m->reader, &record) : SHM_RING_EMPTY;
-        if (got == SHM_RING_EMPTY || (got == SHM_RING_WAIT && ++looks > WAIT_LOOKS))
-            break;
-        if (got != SHM_RING_RECORD)
-            continue;
+    while (g->bytes.len < limit && (got = shm_ring_next_before(&m->reader, m->until, &record)) == SHM_RING_RECORD) {
         int64_t second = second_of(m, record);
         if ((second != m->second && g->bytes.len > AOF_GROUP_LINE) || !add_record(m, g, record, second))
             break;

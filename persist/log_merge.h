@@ -31,7 +31,6 @@ struct log_group {
 
 struct log_merge {
     struct shm_ring_reader reader;
-    enum shm_ring_use use;          /* whose effects are taken */
     bool stamps;                    /* set by the owner: each second begins a group, with a line "#TS:" */
     int64_t second;                 /* of the last such line; 0: the next command gets one */
     bool behind;                    /* in front of the first record lie others that nobody has released */
@@ -42,7 +41,7 @@ struct log_merge {
 };
 
 /* Begins with the record of this ticket; drops what is older, but for what the other reader needs (keep, as of shm_ring_open). */
-void log_merge_open(struct log_merge *m, struct shm_region *r, enum shm_ring_use use, uint64_t expected, uint64_t keep);
+void log_merge_open(struct log_merge *m, struct shm_region *r, uint64_t expected, uint64_t keep);
 void log_merge_close(struct log_merge *m);
 
 /* An empty group. NULL: no private memory. */

@@ -10,6 +10,7 @@
 #include "runtime/server/persist.h"
 #include "shm/tx/shm_mode.h"
 #include "shm/log/shm_ring.h"
+#include "worker/push.h"
 #include "worker/turn.h"
 
 static struct persist_sh *
@@ -106,7 +107,7 @@ hold_replies(struct conn *c)
     c->held = true;
     c->held_wait = (struct wait_clock){0};
     name_wait(c);
-    if (c->session.confirmed != 0)
+    if (c->session.confirmed != 0 && !quorum_needs_replicas(&c->worker->engine))
         quorum_ask(&c->worker->engine);
     c->held_at = worker_now(c->worker);
     c->held_next = NULL;
@@ -216,15 +217,17 @@ hold_before_wait(struct worker *w)
         ask_for_more(w);
     else if (atomic_load_explicit(wanted, memory_order_relaxed) != 0)
         atomic_store(wanted, 0);
+    const uint64_t announced = w->announced;
+    if (w->held.first)
+        w->announced = atomic_load(&r->header->ticket);
+    const bool is_fed = push_turn(w, w->announced != announced);
     if (!shm_ring_logging(r))
         return;
     const struct shm_ring_sh *ring = &r->rings[w->engine.slot];
     uint64_t head = atomic_load_explicit(&ring->head, memory_order_relaxed);
     bool follows = head != w->streamed && shm_ring_used_for(r, SHM_RING_STREAM); /* followers get it at once */
     w->streamed = head;
-    const uint64_t announced = w->announced;
-    if (w->held.first)
-        w->announced = atomic_load(&r->header->ticket);
-    if (follows || w->announced != announced || shm_ring_filled(ring) >= SHM_RING_WAKE)
+    const bool awaits_persister = (follows || w->announced != announced) && (!is_fed || w->engine.exec.log_always);
+    if (awaits_persister || shm_ring_filled(ring) >= SHM_RING_WAKE)
         persist_wake(&w->engine);
 }

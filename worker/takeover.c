@@ -1,23 +1,20 @@
 /* takeover.c - restores a dead worker's connections (see takeover.h).
  *
  * The worker first decides which connections it can continue, which also shows which shared buffers
- * are in use. Then it restores them. Source of the counts: tcp(7), struct tcp_info in linux/tcp.h.
+ * are in use. Then it restores them.
  */
 #include "worker/takeover.h"
 
-#include <linux/sockios.h>
-#include <linux/tcp.h>
-#include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
-#include <sys/ioctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include "runtime/acl/acl_users.h"
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
+#include "lib/base/tcp_count.h"
 #include "runtime/clients/clients.h"
 #include "runtime/clients/moving_clients.h"
 #include "runtime/clients/saved_session.h"
@@ -47,10 +44,7 @@
 #define TRIES_MAX 4u   /* successors that may die during one takeover */
 #define CRASHES_MAX 5u /* faults of the program within a while */
 #define CRASHES_MS 10000
-#define DEATHS_MAX 3u    /* kills at one request; two may be chance */
-#define COUNT_TRIES 1000 /* while the client keeps sending */
-#define TCP_ESTABLISHED 1
-#define TCP_CLOSE_WAIT 8
+#define DEATHS_MAX 3u /* kills at one request; two may be chance */
 
 /* The flags that a restored session keeps. */
 #define KEPT_FLAGS                                                                                 \
@@ -96,30 +90,6 @@ is_blocked(int fd)
     return (s->marks & CONN_WAITS) && place_of(fd) == s->place;
 }
 
-/* The kernel counts the bytes of a TCP socket. This repeats until two readings agree. */
-static bool
-count_tcp(int fd, uint32_t *read, uint32_t *sent)
-{
-    struct tcp_info before, now;
-    int unread, unacked;
-    socklen_t len = sizeof now;
-    memset(&before, 0xFF, sizeof before);
-    for (int i = 0; i < COUNT_TRIES; i++, before = now) {
-        if (ioctl(fd, SIOCINQ, &unread) != 0 || ioctl(fd, SIOCOUTQ, &unacked) != 0 ||
-            getsockopt(fd, IPPROTO_TCP, TCP_INFO, &now, &len) != 0 ||
-            len < offsetof(struct tcp_info, tcpi_bytes_received) + sizeof now.tcpi_bytes_received)
-            return false;
-        if (now.tcpi_bytes_received != before.tcpi_bytes_received ||
-            now.tcpi_bytes_acked != before.tcpi_bytes_acked || now.tcpi_state != before.tcpi_state)
-            continue;
-        bool ended = now.tcpi_state == TCP_CLOSE_WAIT; /* the FIN counts as a byte */
-        *read = (uint32_t)now.tcpi_bytes_received - (uint32_t)unread - ended;
-        *sent = (uint32_t)now.tcpi_bytes_acked + (uint32_t)unacked;
-        return ended || now.tcpi_state == TCP_ESTABLISHED;
-    }
-    return false;
-}
-
 /* Gets the byte counts; the record then has them for both kinds of sockets. False: they are
  * unknown. */
 static bool
@@ -129,7 +99,7 @@ count_socket_bytes(int fd, uint32_t *read, uint32_t *sent)
     uint64_t counted = atomic_load(&c->counted);
     if (!(session_of(fd)->flags & SESSION_UNIX)) {
         bool tls = session_of(fd)->flags & SESSION_TLS;
-        if (!count_tcp(fd, read, sent) || (tls && !tls13_count(fd, read, sent)))
+        if (!tcp_count(fd, read, sent) || (tls && !tls13_count(fd, read, sent)))
             return false;
         atomic_store(&c->counted, (uint64_t)*sent << 32 | *read);
         return true;
@@ -630,7 +600,11 @@ inherit_own_descriptors(unsigned slot)
 {
     for (int fd = 0; fd <= conn_table_highest(); fd++) {
         uint32_t owner = atomic_load(&conn_table_of(fd)->owner);
-        if (conn_owner_state(owner) == CONN_OWN && conn_owner_slot(owner) == slot)
+        if (conn_owner_state(owner) != CONN_OWN || conn_owner_slot(owner) != slot)
+            continue;
+        if (owner & CONN_COPY)
+            conn_table_close(fd);
+        else
             remote_inherit(fd);
     }
 }

@@ -133,6 +133,7 @@ allow_conditional(scmp_filter_ctx f)
         {SCMP_SYS(mprotect), SCMP_A2(SCMP_CMP_MASKED_EQ, PROT_EXEC, 0)},
         /* other ioctls can type into a terminal */
         {SCMP_SYS(ioctl), SCMP_A1(SCMP_CMP_EQ, FIONREAD)},
+        {SCMP_SYS(ioctl), SCMP_A1(SCMP_CMP_EQ, TIOCOUTQ)}, /* tcp_count.h */
         {SCMP_SYS(kill), SCMP_A0(SCMP_CMP_EQ, ANY_PID)},
         {SCMP_SYS(tgkill), SCMP_A0(SCMP_CMP_EQ, ANY_PID)},
         {SCMP_SYS(prlimit64), SCMP_A2(SCMP_CMP_EQ, 0)}, /* only to read */

@@ -352,14 +352,15 @@ void
 children_watch(struct children *c, int64_t timeout_ms)
 {
     char who[DEATHS_WHO], state = '?';
-    pid_t stuck = watchdog_find_stuck(&c->watch, timeout_ms, &state);
+    int64_t still_ms = 0;
+    pid_t stuck = watchdog_find_stuck(&c->watch, timeout_ms, &state, &still_ms);
     for (unsigned i = 0; i < CHILDREN_MAX && stuck; i++) {
         if (c->child[i].pid != stuck)
             continue;
         deaths_describe_child(c->heritage, &c->report[i], who); /* before its end */
         if (kill_child(c, i, "killed by the master, made no progress"))
             log_warning("process %d blocked other processes and made no progress for %ld ms: killed. It was %s, in process state %c",
-                (int)stuck, (long)timeout_ms, who, state);
+                (int)stuck, (long)still_ms, who, state);
     }
     if (c->watch.orphan_ns != 0 && count_well(c) < c->wanted - c->vacant)
         c->watch.orphan_ns = clock_ns(); /* a standby that is yet to be forked gets its full time */

@@ -32,6 +32,7 @@
     (1000 * MS) /* between two checks: the master was stopped or starved, perhaps others too */
 #define STILL_NS                                                                                   \
     (400 * MS) /* without a turn of a worker's loop (four timer periods): others accept for it */
+#define STOPPED_NS (100 * MS) /* with the lock STREAM; well below a lease and IN_SYNC_SILENT_MS */
 #define RAN_PART 4        /* of the timeout: so much processor time without progress means stuck */
 #define EPOCHS_BEHIND 20u /* an epoch word that is older holds memory back */
 
@@ -176,8 +177,34 @@ progress_time_ns(const struct watchdog *w, unsigned slot, int64_t before_ns, int
     return MIN(MAX((int64_t)atomic_load(&r->slots[slot].heartbeat_ns), before_ns), now);
 }
 
+/* Has a signal or a debugger stopped it with the lock of replica/loans.h? That stops replication,
+ * and with it the lease. A death costs a worker's clients less. */
+static bool
+stops_replication(const struct watchdog *w, unsigned slot, int64_t now, char *state)
+{
+    const struct shm_region *r = w->heritage->region;
+    const struct watchdog_slot *seen = &w->slot[slot];
+    return now - seen->since_ns >= STOPPED_NS &&
+        lock_holder(&shm_lock_at(r, shm_registry_id(r, SHM_REG_STREAM))->mutex) == seen->owner &&
+        ran_ms(seen->owner, state) >= 0 && (*state == 'T' || *state == 't');
+}
+
+/* Has it blocked others for the whole timeout? */
+static bool
+is_stuck(struct watchdog *w, unsigned slot, int64_t now, int64_t timeout_ms, char *state)
+{
+    struct watchdog_slot *seen = &w->slot[slot];
+    /* An idle child stands still between its timers, and reading /proc is expensive. */
+    if (now - seen->since_ns < timeout_ms * MS / RAN_PART)
+        return false;
+    if (seen->ran_ms < 0)
+        seen->ran_ms = ran_ms(seen->owner, state);
+    return now - seen->since_ns >= timeout_ms * MS && blocks_others(w, slot) &&
+        !was_starved(seen, timeout_ms, state);
+}
+
 pid_t
-watchdog_find_stuck(struct watchdog *w, int64_t timeout_ms, char *state)
+watchdog_find_stuck(struct watchdog *w, int64_t timeout_ms, char *state, int64_t *still_ms)
 {
     int64_t now = clock_ns(), before_ns = w->looked_ns;
     bool late = now - before_ns > LATE_NS;
@@ -186,15 +213,12 @@ watchdog_find_stuck(struct watchdog *w, int64_t timeout_ms, char *state)
         if (late)
             w->slot[s].owner = 0; /* judge nobody: count it as a change */
         struct watchdog_slot *seen = &w->slot[s];
-        /* An idle child stands still between its timers, and reading /proc is expensive. */
-        if (has_progressed(w, s, progress_time_ns(w, s, before_ns, now)) ||
-            now - seen->since_ns < timeout_ms * MS / RAN_PART)
+        if (has_progressed(w, s, progress_time_ns(w, s, before_ns, now)))
             continue;
-        if (seen->ran_ms < 0)
-            seen->ran_ms = ran_ms(seen->owner, state);
-        if (now - seen->since_ns < timeout_ms * MS || !blocks_others(w, s) ||
-            was_starved(seen, timeout_ms, state))
+        const bool is_early = stops_replication(w, s, now, state);
+        if (!is_early && !is_stuck(w, s, now, timeout_ms, state))
             continue;
+        *still_ms = is_early ? (now - seen->since_ns) / MS : timeout_ms;
         seen->since_ns = now; /* one child at a time */
         suspect_shards(w->heritage->region, seen->owner);
         return (pid_t)seen->owner;

@@ -35,8 +35,10 @@ struct watchdog {
 
 void watchdog_init(struct watchdog *w, const struct heritage *h, unsigned slots);
 /* Returns a child to kill, which has made no progress for timeout_ms; 0: none. Call it several
- * times a second. *state is then that child's state as ps shows it, such as 'D', or '?'. */
-pid_t watchdog_find_stuck(struct watchdog *w, int64_t timeout_ms, char *state);
+ * times a second. *state is then that child's state as ps shows it, such as 'D', or '?', and
+ * *still_ms the time without progress. That is a tenth of a second for a child that a signal has
+ * stopped with the lock STREAM. */
+pid_t watchdog_find_stuck(struct watchdog *w, int64_t timeout_ms, char *state, int64_t *still_ms);
 /* Does a child block others, and has it made no progress for a quarter of the timeout? */
 bool watchdog_suspects_any(const struct watchdog *w);
 /* True if a slot has waited so long for a successor that the standbys must be stuck. */

@@ -58,7 +58,8 @@ reply_offset(struct cmd *c)
         return;
     }
     resp_out_int(c->out, (int64_t)replica_offset(r));
-    quorum_ask(c->engine);
+    if (!quorum_needs_replicas(c->engine))
+        quorum_ask(c->engine);
 }
 
 static bool

@@ -2,7 +2,7 @@
 #include "replication/replica/cmd_wait.h"
 
 #include "runtime/clients/waiting.h"
-#include "replication/replica/replica.h"
+#include "replication/replica/quorum.h"
 #include "runtime/call/cmd.h"
 #include "runtime/server/persist.h"
 
@@ -121,8 +121,9 @@ wait_on(struct cmd *c, const struct ack_wait *what)
         &r->awaited[e->slot], REPLICA_CLIENTS_WAIT | (w->local > 0 ? REPLICA_DISKS_WAIT : 0));
     e->synced_seen = UINT64_MAX; /* forces a check in this turn */
     if (w->replicas > 0)
-        atomic_fetch_add(&r->asks, 1);
-    persist_ask(e);
+        quorum_ask(e);
+    if (w->disks)
+        persist_ask(e);
 }
 
 static void

@@ -185,10 +185,8 @@ quorum_lease_is_enough(const struct engine *e)
 void
 quorum_ask(struct engine *e)
 {
-    if (quorum_needs_replicas(e)) /* persist/feed.c asks after each write */
-        return;
     atomic_fetch_add(&replica_shared(e->control)->asks, 1);
-    persist_ask(e);
+    e->has_asked_replicas = true;
 }
 
 void

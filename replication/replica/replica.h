@@ -9,6 +9,8 @@
  *     persister    writes the stream, and sync snapshots       persist/feed.h, full_sync_save.h
  *     replicator   sends both to replicas, reads their ACKs    replicator/
  *
+ * A worker whose replies wait for replicas takes all three steps itself (loans.h).
+ *
  * Process: see each field and function. Locks: none. Crash: each word is one store; fields that
  * belong together are published by a word that is written after them.
  */
@@ -16,6 +18,7 @@
 #define KVSTASH_REPLICA_REPLICA_H
 
 #include "lib/base/slot_set.h"
+#include "replication/replica/ack_times.h"
 #include "replication/replica/history.h"
 #include "replication/replica/tickets.h"
 #include "runtime/server/control.h"
@@ -35,7 +38,8 @@ enum downstream_state {
     DOWNSTREAM_IMPORTS, /* not a replica: it gets the stream for slots that it imports */
 };
 
-/* One connected replica. Only the replicator writes these fields. */
+/* One connected replica. The replicator writes these fields, and a worker that has borrowed the
+ * link those of link_acks.h. */
 struct downstream_sh {
     _Atomic uint32_t state;
     uint32_t port; /* its announced listening port */
@@ -50,7 +54,8 @@ struct downstream_sh {
     char node[REPLICA_ID + 1]; /* its node ID; "": it has not sent one */
     _Atomic uint32_t leaves;   /* enum in_sync_leave */
     _Atomic uint64_t received; /* it has the stream up to here, and may not have run all; or 0 */
-    _Atomic uint32_t silent_ms, delay_ms, is_busy; /* see replicator/ack_times.h */
+    _Atomic uint32_t silent_ms, delay_ms, is_busy; /* published from `times` */
+    struct ack_times times;                        /* only for the process that has the link */
 };
 
 /* The snapshot for a full sync. The persister writes one file for all waiting replicas. */
@@ -183,14 +188,14 @@ struct replica_sh {
     _Atomic uint64_t asks;
     _Atomic uint64_t full, partial,
         refused; /* the replicator counts full syncs, and accepted and refused partial ones */
-    _Atomic uint64_t acks;         /* the replicator counts acknowledgements */
+    _Atomic uint64_t acks;         /* counts acknowledgements */
     _Atomic uint64_t throttled_ns; /* the replicator adds up how long it delays writers */
     _Atomic uint64_t crash_asked;  /* asks the replicator to crash (DEBUG CRASH-POINT) */
     /* Bits of enum replica_awaits. Each worker writes only its own entry. */
     _Atomic uint32_t awaited[SHM_SLOTS_MAX];
-    /* Between these offsets the stream has only PINGs and GETACKs. The persister writes them. */
+    /* Between these offsets the stream has only PINGs and GETACKs. The feed writes them. */
     _Atomic uint64_t quiet_from, quiet_to;
-    struct tickets_sh tickets; /* only the persister writes this */
+    struct tickets_sh tickets; /* only the feed writes this */
     struct failover_sh failover;
     struct replica_copy_sh copy;
     struct upstream_sh upstream;

@@ -4,7 +4,7 @@
  * A ring has the end offsets of the stream's last batches, each with the ticket of its last
  * transaction.
  *
- * Process: the persister writes, workers read. Locks: none. Crash: an entry counts when `next` has
+ * Process: the feed writes, workers read. Locks: none. Crash: an entry counts when `next` has
  * passed it.
  */
 #ifndef KVSTASH_REPLICA_TICKETS_H

@@ -1,29 +1,24 @@
 /* downstream.c - see downstream.h. */
-#include "replication/replicator/downstream.h"
+#include "replication/replicator/downstream_link.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 #include <sys/param.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/decimal.h"
 #include "lib/base/fd.h"
 #include "lib/base/log/log.h"
 #include "lib/format/rdb.h"
+#include "replication/replica/link_acks.h"
 #include "replication/replica/managed.h"
-#include "replication/replica/quorum.h"
 #include "replication/replicator/functions_rdb.h"
-#include "replication/replicator/lag.h"
-#include "replication/replicator/ack_times.h"
 #include "replication/replicator/client_entry.h"
-#include "lib/resp/resp_parse.h"
 #include "runtime/config/config.h"
 #include "runtime/memory/room.h"
 #include "runtime/server/process.h"
@@ -39,37 +34,6 @@
 #define INPUT_MAX 65536u          /* a replica sends little */
 #define REPLICA_CLASS 1u          /* of client-output-buffer-limit */
 
-struct downstream {
-    struct replicator *r;
-    struct downstream *next;
-    struct downstream_sh *sh;
-    int fd;
-    ev_io io;
-    struct sync_handoff asked;
-    struct session session; /* for CLIENT LIST */
-    struct buf in,
-        out; /* out: a piece of the stream, or a line, that the socket did not take yet */
-    struct resp_parser parser;
-    uint64_t copy; /* number of its snapshot; 0: none, or it cannot use the running one */
-    bool late;     /* the snapshot is done, but its file has not arrived */
-    bool syncs;    /* it has asked for a full sync */
-    uint64_t at;   /* the next byte of the stream to send */
-    int file;      /* -1: none */
-    off_t file_at, file_end;
-    int64_t sent_ns; /* when it was last sent a keepalive, or a part of its snapshot */
-    struct lag lag;  /* while it is online */
-    struct ack_times times;
-    struct desired_members desired; /* its quorum-members; "": not reported */
-    uint64_t too_old;               /* the last snapshot that it must not share; 0: none */
-    bool declines;                  /* its priority is 0 */
-    unsigned reaches;               /* members, as it has reported for a handover: bits */
-    int64_t reported_ms;            /* when it did */
-    char rules[PARAM_TEXT_MAX];     /* its change-stream */
-    uint64_t rules_seen; /* generation of the parameters at the last comparison, plus 1 */
-    bool rules_differ;   /* the warning has been logged */
-    bool gone;           /* disconnected; sweep frees it after the current loop */
-};
-
 static void on_event(struct ev_loop *loop, ev_io *io, int events);
 static void receive(struct downstream *f);
 
@@ -79,9 +43,8 @@ state_of(const struct downstream *f)
     return (enum downstream_state)atomic_load_explicit(&f->sh->state, memory_order_relaxed);
 }
 
-/* Does it get the stream? */
-static bool
-is_online(const struct downstream *f)
+bool
+downstream_is_online(const struct downstream *f)
 {
     return state_of(f) == DOWNSTREAM_ONLINE || state_of(f) == DOWNSTREAM_IMPORTS;
 }
@@ -89,7 +52,7 @@ is_online(const struct downstream *f)
 static void
 publish_times(struct downstream *f)
 {
-    const struct ack_times *t = &f->times;
+    const struct ack_times *t = &f->sh->times;
     atomic_store_explicit(&f->sh->silent_ms, (uint32_t)t->silent_ms, memory_order_relaxed);
     atomic_store_explicit(&f->sh->delay_ms, (uint32_t)t->delay_ms, memory_order_relaxed);
     atomic_store_explicit(&f->sh->is_busy, ack_times_is_busy(t, clock_ms()), memory_order_relaxed);
@@ -105,8 +68,9 @@ drop(struct downstream *f, const char *why)
     if (f->asked.options & SYNC_HANDOFF_RDB_ONLY)
         log_verbose("snapshot transfer to %s: %s", f->asked.ip, why);
     else
-        log_notice("%s replica %s:%u: %s", is_online(f) ? "disconnected" : "cannot accept",
-            f->asked.ip, f->asked.port, why);
+        log_notice("%s replica %s:%u: %s",
+            downstream_is_online(f) ? "disconnected" : "cannot accept", f->asked.ip, f->asked.port,
+            why);
     f->gone = true;
     client_entry_end(f->r, &f->session);
     ev_io_stop(f->r->loop, &f->io);
@@ -116,6 +80,7 @@ drop(struct downstream *f, const char *why)
         close(f->file);
     f->file = -1;
     atomic_store(&f->sh->state, DOWNSTREAM_NONE);
+    lend_forget_ended(f->r);
 }
 
 /* Keeps the whole backlog for OWED_NS, because a replica whose link broke will reconnect soon. */
@@ -129,8 +94,8 @@ reserve_backlog(struct replicator *r)
     r->owed_until_ns = now + OWED_NS;
 }
 
-static void
-drop_and_reserve(struct downstream *f, const char *why)
+void
+downstream_drop_and_reserve(struct downstream *f, const char *why)
 {
     if (state_of(f) == DOWNSTREAM_ONLINE)
         reserve_backlog(f->r);
@@ -204,7 +169,7 @@ throttle_writers(struct replicator *r)
     const int64_t now = clock_ns();
     bool throttles = false;
     for (struct downstream *f = r->replicas; f; f = f->next)
-        throttles |= !f->gone && is_online(f) && judge_lag(f, now) == LAG_THROTTLE;
+        throttles |= !f->gone && downstream_is_online(f) && judge_lag(f, now) == LAG_THROTTLE;
     if (before != 0)
         atomic_fetch_add(
             &r->sh->throttled_ns, (uint64_t)(LAG_STALL_NS - (before > now ? before - now : 0)));
@@ -238,6 +203,7 @@ downstream_inherit(struct replicator *r)
 {
     for (unsigned i = 0; i < DOWNSTREAM_MAX; i++)
         atomic_store(&r->sh->downstream[i].state, DOWNSTREAM_NONE);
+    lend_forget_ended(r);
     reserve_backlog(r);
     publish_needed(r);
 }
@@ -250,8 +216,8 @@ downstream_forget_absent(struct replicator *r)
     replica_trim(r->sh, &r->stream, (uint64_t)config_number(&r->engine, PARAM_REPL_BACKLOG_SIZE));
 }
 
-static void
-wait_for(struct downstream *f, int events)
+void
+downstream_wait_for(struct downstream *f, int events)
 {
     if (f->io.events == events && ev_is_active(&f->io))
         return;
@@ -266,9 +232,9 @@ flush(struct downstream *f)
 {
     size_t had = buf_pending(&f->out);
     if (!fd_send(f->fd, &f->out))
-        drop_and_reserve(f, strerror(errno));
+        downstream_drop_and_reserve(f, strerror(errno));
     else
-        replicator_count(f->r, 0, had - buf_pending(&f->out));
+        link_acks_count(&f->r->engine, 0, had - buf_pending(&f->out));
     if (f->gone || buf_pending(&f->out) > 0)
         return false;
     buf_clear(&f->out, PIECE);
@@ -292,7 +258,7 @@ send_file(struct downstream *f)
             return false;
         sent += (size_t)n;
         f->sent_ns = clock_ns();
-        replicator_count(f->r, 0, (size_t)n);
+        link_acks_count(&f->r->engine, 0, (size_t)n);
     }
     return f->file_at == f->file_end;
 }
@@ -337,8 +303,7 @@ send_stream(struct downstream *f)
         }
         if (n == 0)
             return;
-        if (f->sh->node[0] && f->times.probe_ms == 0 && quorum_needs_replicas(&r->engine))
-            ack_times_sent(&f->times, f->at, clock_ms());
+        link_acks_sent(&r->engine, f->sh, f->at);
         f->out.len += n;
         f->at += n;
         sent += n;
@@ -352,18 +317,18 @@ serve(struct downstream *f)
 {
     if (!flush(f)) {
         if (!f->gone)
-            wait_for(f, EV_READ | EV_WRITE);
+            downstream_wait_for(f, EV_READ | EV_WRITE);
         return;
     }
     if (f->file >= 0 && send_file(f))
         end_transfer(f);
-    if (!f->gone && is_online(f))
+    if (!f->gone && downstream_is_online(f))
         send_stream(f);
     if (f->gone)
         return;
     bool more = f->file >= 0 || buf_pending(&f->out) > 0 ||
-        (is_online(f) && f->at < replica_offset(f->r->sh));
-    wait_for(f, EV_READ | (more ? EV_WRITE : 0));
+        (downstream_is_online(f) && f->at < replica_offset(f->r->sh));
+    downstream_wait_for(f, EV_READ | (more ? EV_WRITE : 0));
 }
 
 /* ---- full sync ------------------------------------------------------------------------------- */
@@ -566,7 +531,7 @@ drop_earlier(struct replicator *r, const struct sync_handoff *p)
     for (struct downstream *f = r->replicas; f; f = f->next)
         if ((p->options & f->asked.options & SYNC_HANDOFF_VOTES) &&
             may_be_same_replica(&f->asked, p))
-            drop_and_reserve(f, "it opened a new connection");
+            downstream_drop_and_reserve(f, "it opened a new connection");
     sweep(r);
 }
 
@@ -608,6 +573,7 @@ downstream_begin(struct replicator *r, const struct sync_handoff *p, int fd)
     memset(sh->node, 0, sizeof sh->node);
     atomic_store(&sh->acked, 0);
     atomic_store(&sh->received, 0);
+    sh->times = (struct ack_times){0};
     publish_times(f);
     atomic_store(&sh->member, member_of(f));
     atomic_store(&sh->synced, 0);
@@ -621,33 +587,6 @@ downstream_begin(struct replicator *r, const struct sync_handoff *p, int fd)
 
 /* ---- requests from the replica --------------------------------------------------------------- */
 
-void
-downstream_wake_workers(const struct replicator *r)
-{
-    atomic_fetch_add(&r->sh->acks, 1);
-    for (unsigned i = 0; i < r->engine.control->workers; i++)
-        if (atomic_load(&r->sh->awaited[i]) != 0)
-            process_want(r->heritage, i, SHM_PROC_WANTED_LOOK);
-}
-
-static bool
-is_word(const struct resp_arg *a, const char *word)
-{
-    return a->len == strlen(word) && strncasecmp(a->data, word, a->len) == 0;
-}
-
-/* Is argument i this word, followed by a non-negative number? Stores that in *offset. */
-static bool
-read_number_option(const struct resp_request *q, int i, const char *word, uint64_t *offset)
-{
-    int64_t n;
-    if (q->argc < i + 2 || !is_word(&q->argv[i], word) ||
-        !decimal_read(q->argv[i + 1].data, q->argv[i + 1].len, &n) || n < 0)
-        return false;
-    *offset = (uint64_t)n;
-    return true;
-}
-
 /* REPLCONF kvstash-wish SINCE-MS priority NUMBER members TEXT. */
 static void
 handle_desired(struct downstream *f, const struct resp_request *q)
@@ -655,9 +594,9 @@ handle_desired(struct downstream *f, const struct resp_request *q)
     struct managed_successors checked;
     char error[PARAM_ERROR_MAX];
     uint64_t since_ms, priority;
-    if (q->argc != 7 || !is_word(&q->argv[0], "replconf") ||
-        !read_number_option(q, 1, "kvstash-wish", &since_ms) ||
-        !read_number_option(q, 3, "priority", &priority))
+    if (q->argc != 7 || !link_acks_is_word(&q->argv[0], "replconf") ||
+        !link_acks_option(q, 1, "kvstash-wish", &since_ms) ||
+        !link_acks_option(q, 3, "priority", &priority))
         return;
     const struct resp_arg *text = &q->argv[6];
     f->declines = priority == 0;
@@ -674,9 +613,9 @@ static void
 handle_node(struct downstream *f, const struct resp_request *q)
 {
     uint64_t leaves;
-    if (q->argc != 5 || !is_word(&q->argv[0], "replconf") ||
-        !is_word(&q->argv[1], "kvstash-node") || q->argv[2].len != IN_SYNC_ID ||
-        !read_number_option(q, 3, "leaves", &leaves))
+    if (q->argc != 5 || !link_acks_is_word(&q->argv[0], "replconf") ||
+        !link_acks_is_word(&q->argv[1], "kvstash-node") || q->argv[2].len != IN_SYNC_ID ||
+        !link_acks_option(q, 3, "leaves", &leaves))
         return;
     for (struct downstream *other = f->r->replicas; other; other = other->next)
         if (other != f && !other->gone && memcmp(other->sh->node, q->argv[2].data, IN_SYNC_ID) == 0)
@@ -690,15 +629,15 @@ static void
 handle_progress(struct downstream *f, const struct resp_request *q)
 {
     uint64_t number;
-    if (q->argc != 3 || !is_word(&q->argv[0], "replconf"))
+    if (q->argc != 3 || !link_acks_is_word(&q->argv[0], "replconf"))
         return;
-    if (read_number_option(q, 1, "kvstash-busy", &number)) {
-        ack_times_note_busy(&f->times, number, clock_ms());
+    if (link_acks_option(q, 1, "kvstash-busy", &number)) {
+        ack_times_note_busy(&f->sh->times, number, clock_ms());
         publish_times(f);
-    } else if (read_number_option(q, 1, "kvstash-received", &number) && number <= f->at) {
-        ack_times_acked(&f->times, number, clock_ms());
+    } else if (link_acks_option(q, 1, "kvstash-received", &number) && number <= f->at) {
+        ack_times_acked(&f->sh->times, number, clock_ms());
         atomic_store(&f->sh->received, number);
-        downstream_wake_workers(f->r);
+        link_acks_wake_workers(f->r->heritage, &f->r->engine);
     }
 }
 
@@ -706,9 +645,9 @@ handle_progress(struct downstream *f, const struct resp_request *q)
 static void
 handle_rules(struct downstream *f, const struct resp_request *q)
 {
-    if (q->argc != 3 || !is_word(&q->argv[0], "replconf") ||
-        !is_word(&q->argv[1], "kvstash-change-stream") || q->argv[2].len >= sizeof f->rules ||
-        !param_is_line(q->argv[2].data, q->argv[2].len))
+    if (q->argc != 3 || !link_acks_is_word(&q->argv[0], "replconf") ||
+        !link_acks_is_word(&q->argv[1], "kvstash-change-stream") ||
+        q->argv[2].len >= sizeof f->rules || !param_is_line(q->argv[2].data, q->argv[2].len))
         return;
     snprintf(f->rules, sizeof f->rules, "%.*s", (int)q->argv[2].len, q->argv[2].data);
     f->rules_seen = 0;
@@ -733,43 +672,42 @@ compare_rules(struct downstream *f)
     f->rules_differ = differ;
 }
 
-/* REPLCONF ACK offset, and from Redis 7.2 on FACK offset: what its append-only file has synced. */
+void
+downstream_note_ack(struct downstream *f)
+{
+    if (atomic_exchange(&f->sh->says, 1) == 0 && votes_needs_lease(&f->r->engine))
+        process_want(f->r->heritage, heritage_first(f->r->heritage, SHM_PROC_PERSISTER),
+            SHM_PROC_WANTED_LOG); /* the stream must announce the token (persist/feed.c) */
+    compare_rules(f);
+    f->session.last_command = "replconf";
+    client_entry_update(f->r, &f->session);
+}
+
 static void
 handle_replconf(struct downstream *f, const struct resp_request *q)
 {
-    uint64_t offset, synced, reaches;
+    uint64_t reaches;
     handle_desired(f, q);
     handle_rules(f, q);
     handle_node(f, q);
     handle_progress(f, q);
-    if (read_number_option(q, 1, "kvstash-reaches", &reaches) && is_word(&q->argv[0], "replconf")) {
+    if (link_acks_option(q, 1, "kvstash-reaches", &reaches) &&
+        link_acks_is_word(&q->argv[0], "replconf")) {
         f->reaches = (unsigned)reaches;
         f->reported_ms = clock_ms();
     }
-    if (q->argc < 3 || !is_word(&q->argv[0], "replconf") ||
-        !read_number_option(q, 1, "ack", &offset))
-        return;
-    if (offset > replica_offset(f->r->sh)) {
+    const enum link_ack ack = link_acks_take(f->r->sh, f->sh, q);
+    if (ack == LINK_ACK_BEYOND)
         drop(f, "it acknowledged an offset beyond the end of the replication stream");
+    if (ack != LINK_ACK_TAKEN)
         return;
-    }
-    ack_times_acked(&f->times, offset, clock_ms());
-    atomic_store(&f->sh->acked, offset);
-    if (atomic_exchange(&f->sh->says, 1) == 0 && votes_needs_lease(&f->r->engine))
-        process_want(f->r->heritage, heritage_first(f->r->heritage, SHM_PROC_PERSISTER),
-            SHM_PROC_WANTED_LOG); /* the stream must announce the token (persist/feed.c) */
-    /* a higher one is from an earlier stream */
-    if (read_number_option(q, 3, "fack", &synced) && synced <= offset)
-        atomic_store(&f->sh->synced, synced);
-    compare_rules(f);
-    f->session.last_command = "replconf";
-    client_entry_update(f->r, &f->session);
+    downstream_note_ack(f);
     lease_renew(f->r); /* before workers check whether they may send delayed replies */
-    downstream_wake_workers(f->r);
+    link_acks_wake_workers(f->r->heritage, &f->r->engine);
 }
 
-static void
-parse(struct downstream *f)
+void
+downstream_parse(struct downstream *f)
 {
     static const struct resp_limits limits = {.bulk_max = INPUT_MAX};
     enum resp_parse_result got;
@@ -794,17 +732,14 @@ receive(struct downstream *f)
     }
     ssize_t n = recv(f->fd, f->in.data + f->in.len, 4096, 0);
     if (n == 0) {
-        drop_and_reserve(f, "connection lost");
+        downstream_drop_and_reserve(f, "connection lost");
     } else if (n < 0 && errno != EAGAIN && errno != EINTR) {
-        drop_and_reserve(f, strerror(errno));
+        downstream_drop_and_reserve(f, strerror(errno));
     } else if (n > 0) {
         f->in.len += (size_t)n;
-        /* Any input counts: a replica sends empty lines while it loads its snapshot. */
-        const int64_t now_ms = clock_ms();
-        atomic_store(&f->sh->acked_ms, now_ms);
-        ack_times_heard(&f->times, now_ms);
-        atomic_store_explicit(&f->sh->silent_ms, 0, memory_order_relaxed);
-        parse(f);
+        f->received += (uint32_t)n;
+        link_acks_heard(f->sh);
+        downstream_parse(f);
     }
 }
 
@@ -869,18 +804,18 @@ watch(struct downstream *f, int64_t now)
     int64_t timeout_ms = config_number(&f->r->engine, PARAM_REPL_TIMEOUT) * 1000;
     enum downstream_state state = state_of(f);
     if (client_entry_killed(&f->session)) {
-        drop_and_reserve(f, "connection closed by CLIENT KILL");
+        downstream_drop_and_reserve(f, "connection closed by CLIENT KILL");
         return;
     }
     if (atomic_load(&f->sh->member) == 0) /* the members' names may be known by now */
         atomic_store(&f->sh->member, member_of(f));
     if (state == DOWNSTREAM_WAITS)
         check_snapshot(f);
-    ack_times_look(&f->times, clock_ms());
+    ack_times_look(&f->sh->times, clock_ms());
     publish_times(f);
-    if (is_online(f)) {
+    if (downstream_is_online(f)) {
         if (now / 1000000 - atomic_load(&f->sh->acked_ms) > timeout_ms)
-            drop_and_reserve(f, "no data received within repl-timeout");
+            downstream_drop_and_reserve(f, "no data received within repl-timeout");
         else if (judge_lag(f, now) == LAG_DISCONNECT)
             drop(f,
                 "it reads too slowly (client-output-buffer-limit replica). The setting "

@@ -8,8 +8,8 @@
  * With a partial sync a replica is ONLINE at once. The replicator disconnects a replica that reads
  * too slowly, or that sends nothing for repl-timeout; the replica then reconnects.
  *
- * Process: replicator. Locks: CONFIG, to read parameters. Crash: the connections close with the
- * process; replicas reconnect and resume at their offsets.
+ * Process: replicator. Locks: CONFIG, to read parameters. Crash: the connections close;
+ * replicas reconnect and resume at their offsets.
  */
 #ifndef KVSTASH_REPLICATOR_DOWNSTREAM_H
 #define KVSTASH_REPLICATOR_DOWNSTREAM_H
@@ -37,7 +37,5 @@ void downstream_watch_all(struct replicator *r);
 void downstream_close_all(struct replicator *r, const char *why);
 /* Describes the online replicas. The result is valid until one of them is closed. */
 void downstream_links(const struct replicator *r, struct replica_links *links);
-/* Wakes the workers whose clients wait for replicas (replica/cmd_wait.h, replica/quorum.h). */
-void downstream_wake_workers(const struct replicator *r);
 
 #endif

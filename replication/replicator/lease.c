@@ -5,6 +5,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
+#include "replication/replica/link_acks.h"
 #include "replication/replica/managed.h"
 #include "replication/replica/quorum.h"
 #include "replication/replicator/token_store.h"
@@ -53,7 +54,7 @@ lease_renew(struct replicator *r)
                               : replica_links_confirmed(&links, quorum_rule(&r->engine).replicas);
     const struct votes_store s = token_store_handle(r);
     if (managed && lease_state_own_data(&s))
-        downstream_wake_workers(r);
+        link_acks_wake_workers(r->heritage, &r->engine);
     if (lease_state_renew(&r->lease.state, &s, had, offset, managed, clock_boot_ns()))
         atomic_store(&r->sh->upstream.down_ms, 0);
 }

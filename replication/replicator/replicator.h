@@ -11,6 +11,7 @@
 #include "replication/replica/votes.h"
 #include "replication/replicator/greet.h"
 #include "replication/replicator/lease.h"
+#include "replication/replicator/lend.h"
 #include "replication/replicator/members.h"
 #include "replication/replicator/resign.h"
 #include "runtime/server/control.h"
@@ -43,6 +44,7 @@ struct replicator {
     struct members members;
     struct resign resign;
     struct downstream *replicas;
+    struct lend lend;
     uint64_t owed;         /* the backlog is kept from this offset for disconnected replicas, */
     int64_t owed_until_ns; /* until this time */
     /* since when there has been no replica; 0: there is one, or repl-backlog-ttl does not apply */
@@ -55,16 +57,5 @@ struct replicator {
     struct history_end left_shard;
     struct history_end demoted; /* where its stream ended when it last became a replica */
 };
-
-/* Counts for INFO the bytes received from the primary and sent to replicas. */
-static inline void
-replicator_count(struct replicator *r, size_t in, size_t out)
-{
-    struct control_slot_sh *own = &r->engine.control->slot[r->engine.slot];
-    atomic_fetch_add_explicit(&own->bytes_in, in, memory_order_relaxed);
-    atomic_fetch_add_explicit(&own->repl_in, in, memory_order_relaxed);
-    atomic_fetch_add_explicit(&own->bytes_out, out, memory_order_relaxed);
-    atomic_fetch_add_explicit(&own->repl_out, out, memory_order_relaxed);
-}
 
 #endif

@@ -1,7 +1,8 @@
 /* replicator_main.c - the entry point and event loop of the replicator process.
  *
  * This process owns all replication sockets, so workers serve clients and never wait for another
- * server. A worker that receives PSYNC hands the connection over to it (replica/sync_handoff.h).
+ * server. A worker that receives PSYNC hands the connection over to it (replica/sync_handoff.h),
+ * and may borrow it later (lend.h).
  *
  * Process: replicator, one. Locks: none held between callbacks. Crash: the next replicator finds
  * the backlog in the region, and the replicas reconnect.
@@ -81,13 +82,14 @@ on_before_wait(struct ev_loop *loop, ev_prepare *p, int events)
     if (r->replicas) {
         downstream_serve_all(r);
         atomic_store(&own->sleeping, 1);
-        /* pairs with the persister's fence after it publishes more of the stream */
+        /* pairs with the fence of stream_feed_wake_replicator */
         atomic_thread_fence(memory_order_seq_cst);
         if (replica_offset(r->sh) != seen)
             downstream_serve_all(r);
     }
     if (!broadcast_sleeps(r->broadcast))
         come_back(r, 0.);
+    lend_links(r);
 }
 
 static void
@@ -99,6 +101,7 @@ on_after_wait(struct ev_loop *loop, ev_check *c, int events)
     (void)events;
     atomic_store(&own->sleeping, 0);
     atomic_fetch_add_explicit(&own->progress, 1, memory_order_relaxed);
+    lend_take_back(r); /* libev calls this before the watchers that have ended the wait */
 }
 
 /* Does another server or a sentinel count on this one's timers? */
@@ -235,6 +238,7 @@ replicator_main(const struct heritage *h, unsigned slot)
     r.sh = replica_shared(r.engine.control);
     shm_crash_watch(&r.sh->crash_asked);
     config_settle(&r.engine);
+    lend_open(&r);
     downstream_inherit(&r);
     r.upstream = upstream_open(&r);
     r.candidate = candidate_open(&r);

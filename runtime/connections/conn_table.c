@@ -340,9 +340,9 @@ conn_table_highest(void)
 /* ---- owners ---------------------------------------------------------------------------------- */
 
 static uint32_t
-owner_word(enum conn_state state, unsigned to, uint32_t tls)
+owner_word(enum conn_state state, unsigned to, uint32_t flags)
 {
-    return (uint32_t)state | tls | table.slot << 9 | to << 17;
+    return (uint32_t)state | flags | table.slot << 9 | to << 17;
 }
 
 static void
@@ -356,13 +356,13 @@ raise_highest(uint32_t fd)
 
 /* False: there is no record for it. */
 static bool
-set_owner(int fd, enum conn_state state, uint32_t tls)
+set_owner(int fd, enum conn_state state, uint32_t flags)
 {
     struct conn_sh *c = conn_table_at(fd);
     if (!c)
         return false;
     raise_highest((uint32_t)fd); /* first: a successor searches only up to there */
-    atomic_store_explicit(&c->owner, owner_word(state, 0, tls), memory_order_release);
+    atomic_store_explicit(&c->owner, owner_word(state, 0, flags), memory_order_release);
     return true;
 }
 
@@ -414,6 +414,12 @@ conn_table_own(int fd)
 {
     if (table.slot != CONN_MASTER)
         set_owner(fd, CONN_OWN, 0);
+}
+
+void
+conn_table_own_copy(int fd)
+{
+    set_owner(fd, CONN_OWN, CONN_COPY);
 }
 
 void

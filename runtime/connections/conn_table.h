@@ -61,8 +61,9 @@ enum conn_state {
 };
 
 /* The owner word: state : 8 | it came to a port for TLS : 1 | the worker's slot : 8 | the
- * receiver's slot, during a move : 8. */
+ * receiver's slot, during a move : 8 | it is a copy of another process's socket : 1. */
 #define CONN_TLS (1u << 8)
+#define CONN_COPY (1u << 25)
 static inline enum conn_state
 conn_owner_state(uint32_t owner)
 {
@@ -293,7 +294,9 @@ void conn_table_open(int fd);
 void conn_table_reset_tls(int fd);
 /* Records a descriptor that the worker has opened for itself; -1 is ignored. */
 void conn_table_own(int fd);
-/* Forgets such a descriptor, which is closed already. */
+/* The same for a copy of another process's socket, whose connection must outlive the worker. */
+void conn_table_own_copy(int fd);
+/* Forgets a descriptor of conn_table_own, which is closed already. */
 void conn_table_disown(int fd);
 /* close(2) for any descriptor. */
 void conn_table_close(int fd);

@@ -21,6 +21,8 @@
 #include "shm/alloc/shm_span.h"
 #include "shm/log/shm_spill.h"
 
+#define WAIT_LOOKS 200u /* a record that is under way is there in less than a microsecond, unless its writer was stopped */
+
 bool
 shm_ring_commit(struct shm_region *r, unsigned slots, struct shm_error *e)
 {
@@ -262,6 +264,17 @@ shm_ring_next(struct shm_ring_reader *q, const struct shm_record_sh **record)
         return SHM_RING_RECORD;
     q->expected++;
     return SHM_RING_HOLE;
+}
+
+enum shm_ring_result
+shm_ring_next_before(struct shm_ring_reader *q, uint64_t until, const struct shm_record_sh **record)
+{
+    for (unsigned looks = 0; q->expected < until;) {
+        const enum shm_ring_result got = shm_ring_next(q, record);
+        if (got != SHM_RING_HOLE && (got != SHM_RING_WAIT || ++looks > WAIT_LOOKS))
+            return got;
+    }
+    return SHM_RING_EMPTY;
 }
 
 void

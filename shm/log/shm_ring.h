@@ -12,10 +12,11 @@
  * it. The region still has the record, so a reader that dies loses nothing: its successor begins at the tails. Only when what was
  * read is safe, shm_ring_release() gives the room back to the writers.
  *
- * The log has two uses, each with its bit in the mode word: the append-only file, and the stream for followers. Each has a reader in
- * the same process. A record's room is given back when both have done with it: what one still needs is told to the other by `keep`.
+ * The log has two uses, each with its bit in the mode word: the append-only file, and the stream for followers. Each has a reader.
+ * A record's room is given back when both have done with it: what one still needs is told to the other by `keep`.
  *
- * Process: one reads; workers and the housekeeper write. Locks: none to read; the switch passes over all shard locks.
+ * Process: one at a time for each reader; only the persister opens and releases; workers and the housekeeper write.
+ * Locks: none to read; the switch passes over all shard locks.
  */
 #ifndef KVSTASH_SHM_RING_H
 #define KVSTASH_SHM_RING_H
@@ -101,6 +102,8 @@ enum shm_ring_result {
     SHM_RING_EMPTY,  /* no ticket above the last one was drawn */
 };
 enum shm_ring_result shm_ring_next(struct shm_ring_reader *q, const struct shm_record_sh **record);
+/* The same for the records before a ticket. It passes over holes, and waits for a moment for a record that is under way. */
+enum shm_ring_result shm_ring_next_before(struct shm_ring_reader *q, uint64_t until, const struct shm_record_sh **record);
 /* The payload of the record that shm_ring_next gave: record->length bytes, where they lie or copied into `room`. NULL: no
  * private memory for that. */
 const char *shm_ring_payload(const struct shm_ring_reader *q, const struct shm_record_sh *record, struct buf *room);

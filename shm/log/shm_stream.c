@@ -160,9 +160,14 @@ claim_or_wait(struct shm_stream *s, uint64_t *word)
 
 /* Adds a span that the pool can spare. False: there is none. */
 static bool
-add_new_span(struct shm_stream *s, uint64_t at)
+add_new_span(struct shm_stream *s, uint64_t at, bool waits)
 {
-    uint64_t word, span = shm_span_is_scarce(s->region) ? UINT64_MAX : claim_or_wait(s, &word);
+    if (shm_span_is_scarce(s->region))
+        return false;
+    uint64_t word;
+    const uint64_t span = waits
+        ? claim_or_wait(s, &word)
+        : shm_span_claim(s->region, s->slot, SHM_CLASS_WHOLE, &s->rover, &word);
     if (span == UINT64_MAX)
         return false;
     atomic_store(number_of(s->region, span), at / SHM_SPAN_BYTES);
@@ -259,7 +264,7 @@ shm_stream_append(struct shm_stream *s, const char *bytes, size_t n)
         k = k < n ? k : n;
         const uint64_t named = find_span(s->region, s->sh, s->at).named;
         if (named == 0) {
-            if (add_new_span(s, s->at) || reuse_oldest_span(s, s->at))
+            if (add_new_span(s, s->at, true) || reuse_oldest_span(s, s->at))
                 continue;
             shm_stream_reset(s, behind, shm_stream_place(s->sh).mark);
             return false;
@@ -269,6 +274,18 @@ shm_stream_append(struct shm_stream *s, const char *bytes, size_t n)
         s->at += k;
         n -= k;
     }
+    return true;
+}
+
+bool
+shm_stream_reserve(struct shm_stream *s, size_t n)
+{
+    const uint64_t end = s->at + n;
+    if (n == 0 || find_span(s->region, s->sh, end - 1).named != 0) /* spans come in order */
+        return true;
+    for (uint64_t at = s->at; at < end; at += SHM_SPAN_BYTES - at % SHM_SPAN_BYTES)
+        if (find_span(s->region, s->sh, at).named == 0 && !add_new_span(s, at, false))
+            return false;
     return true;
 }
 

@@ -1,6 +1,6 @@
 /* shm_stream.h - stores the bytes of the replication stream in spans of the region.
  *
- * One process writes at the end; any process reads the kept bytes, without a lock. Byte n of the
+ * One process at a time writes at the end; any reads the kept bytes, without a lock. Byte n of the
  * stream lies in the span with the number n / SHM_SPAN_BYTES, which a hash table finds. Only the
  * region limits the length. Because the bytes lie there, the death of any process, or of all, costs
  * no replica a full sync.
@@ -54,6 +54,9 @@ void shm_stream_take_over(
 /* False: no span was available, not even that of the oldest bytes. Then the stream keeps nothing,
  * and continues after these bytes. */
 bool shm_stream_append(struct shm_stream *s, const char *bytes, size_t n);
+/* For a writer that must not wait. True: the next n bytes have spans, so appending them succeeds at
+ * once. */
+bool shm_stream_reserve(struct shm_stream *s, size_t n);
 void shm_stream_publish(struct shm_stream *s, uint64_t mark);
 /* Frees the whole spans before this position. */
 void shm_stream_trim(struct shm_stream *s, uint64_t from);

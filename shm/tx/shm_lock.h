@@ -12,6 +12,7 @@
  *   nshards + SHM_REG_MONITOR   registry MONITOR         the order of MONITOR's feed
  *   nshards + SHM_REG_CLIENTS   registry CLIENTS         pause, kill rounds
  *   nshards + SHM_REG_ACL_LOG   registry ACL_LOG         what users were refused
+ *   nshards + SHM_REG_STREAM    registry STREAM          what workers borrow for replication (replica/loans.h)
  *   nshards + SHM_REG_MAIL      registries MAIL          the sending side of mailboxes, some of them each; the last, taken by the commit
  *   beside these                journal's recover lock   the finishing of a dead process's journal
  *                               slot's life lock         held for life by the slot's owner
@@ -32,6 +33,7 @@ enum shm_registry {
     SHM_REG_MONITOR,
     SHM_REG_CLIENTS,
     SHM_REG_ACL_LOG,
+    SHM_REG_STREAM,
     SHM_REG_MAIL, /* all that are left; whoever holds any of the others can still send */
 };
 #define SHM_MAIL_LOCKS (SHM_REGISTRIES - SHM_REG_MAIL)

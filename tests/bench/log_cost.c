@@ -98,7 +98,7 @@ record_ns(unsigned workers)
     for (unsigned i = 0; i < workers; i++)
         if (!shm_tx_open(&tx[i], &region, i))
             fail("no private memory");
-    log_merge_open(&merge, &region, SHM_RING_FILE, 1, UINT64_MAX);
+    log_merge_open(&merge, &region, 1, UINT64_MAX);
     for (unsigned round = 0; round < ROUNDS; round++) {
         for (unsigned i = 0; i < RECORDS; i++)
             commit_set(&tx[(unsigned)rand_r(&seed) % workers]);

@@ -42,7 +42,7 @@ start(struct fixture *f, struct log_merge *m)
     fixture_open(f, 24);
     cr_assert(shm_ring_switch(&f->region, 0, SHM_RING_FILE, true, &e), "%s", e.text);
     memset(m, 0, sizeof *m);
-    log_merge_open(m, &f->region, SHM_RING_FILE, 1, UINT64_MAX);
+    log_merge_open(m, &f->region, 1, UINT64_MAX);
 }
 
 static void
@@ -128,11 +128,11 @@ Test(log_merge, a_successor_begins_at_the_tails)
     for (unsigned i = 0; i < 10; i++)
         log_set(&f.tx, "k", i % 3 ? "small" : big, i % 3 ? 5 : sizeof big);
     log_merge_done(&m, take(&m)); /* read, and the reader dies */
-    log_merge_open(&m, &f.region, SHM_RING_FILE, 1, UINT64_MAX);
+    log_merge_open(&m, &f.region, 1, UINT64_MAX);
     struct log_group *g = take(&m);
     cr_assert(g->records == 10 && g->spilled);
     log_merge_done(&m, g);
-    log_merge_open(&m, &f.region, SHM_RING_FILE, 8, UINT64_MAX); /* seven were in the file */
+    log_merge_open(&m, &f.region, 8, UINT64_MAX); /* seven were in the file */
     g = take(&m);
     cr_assert(g->records == 3 && g->first == 8);
     cr_assert(shm_ring_release(&m.reader, g->cursor, g->spilled));
@@ -184,7 +184,7 @@ Test(log_merge, death_at_every_store_of_a_release, .timeout = 600)
         deaths += WIFSIGNALED(status);
         log_set(&f.tx, "other", big, sizeof big); /* spans that were freed are somebody's again */
         uint64_t next = atomic_load(&f.region.header->ticket);
-        log_merge_open(&m, &f.region, SHM_RING_FILE, next - 1, UINT64_MAX);
+        log_merge_open(&m, &f.region, next - 1, UINT64_MAX);
         struct log_group *g = take(&m);
         cr_assert(g->records == 1 && g->last == next - 1);
         cr_assert(shm_ring_release(&m.reader, g->cursor, g->spilled));

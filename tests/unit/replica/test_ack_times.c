@@ -1,7 +1,7 @@
 /* test_ack_times.c - a replica's silence and usual delay, as its primary measures them. */
 #include <criterion/criterion.h>
 
-#include "replication/replicator/ack_times.h"
+#include "replication/replica/ack_times.h"
 
 static struct ack_times times;
 static int64_t now_ms = 1000;

@@ -1,5 +1,5 @@
-/* aof_render.c - effects as commands (see aof_render.h). */
-#include "persist/aof_render.h"
+/* log_render.c - effects as commands (see log_render.h). */
+#include "runtime/server/log_render.h"
 
 #include <string.h>
 #include <strings.h>
@@ -38,12 +38,12 @@ pass(const char **p, const char *end, uint32_t argc)
 
 /* How many of the effects are for this reader. */
 static unsigned
-count(const char *payload, const struct shm_record_sh *record, uint32_t not)
+count(const char *payload, const struct shm_record_sh *record, uint32_t not )
 {
     const char *p = payload, *end = payload + record->length;
     unsigned n = 0;
     for (unsigned e = 0; e < record->effects; e++) {
-        n += (take_u32(&p, end) & not) == 0;
+        n += (take_u32(&p, end) & not ) == 0;
         pass(&p, end, take_u32(&p, end));
     }
     return n;
@@ -56,19 +56,23 @@ is_flush(const char *p, const char *end, uint32_t argc)
     uint32_t len = argc == 1 || argc == 2 ? take_u32(&p, end) : 0;
     if (argc == 2 && len == 4 && memcmp(p, "PING", len) == 0)
         return is_flush(p + len, end, 1);
-    return (len == 8 && strncasecmp(p, "flushall", len) == 0) || (len == 7 && strncasecmp(p, "flushdb", len) == 0);
+    return (len == 8 && strncasecmp(p, "flushall", len) == 0) ||
+        (len == 7 && strncasecmp(p, "flushdb", len) == 0);
 }
 
 unsigned
-aof_render(struct buf *out, const char *payload, const struct shm_record_sh *record, enum shm_ring_use use, int64_t *db)
+log_render(struct buf *out, const char *payload, const struct shm_record_sh *record,
+    enum shm_ring_use use, int64_t *db)
 {
     const char *p = payload, *end = payload + record->length;
     struct resp_out resp = {.buf = out, .version = 2};
     uint32_t not = use == SHM_RING_FILE ? SHM_EFFECT_NOT_FILE : SHM_EFFECT_NOT_STREAM;
-    unsigned all = record->flags & SHM_RECORD_PART ? count(payload, record, not) : record->effects, n = 0, flushes = 0;
+    unsigned all = record->flags & SHM_RECORD_PART ? count(payload, record, not ) : record->effects,
+             n = 0, flushes = 0;
     for (unsigned e = 0; e < record->effects; e++) {
-        uint32_t word = take_u32(&p, end), in = word & SHM_EFFECT_DATABASE, argc = take_u32(&p, end);
-        if (word & not) {
+        uint32_t word = take_u32(&p, end), in = word & SHM_EFFECT_DATABASE,
+                 argc = take_u32(&p, end);
+        if (word & not ) {
             pass(&p, end, argc);
             continue;
         }

@@ -1,5 +1,5 @@
 /* ack_times.c - see ack_times.h. */
-#include "replication/replicator/ack_times.h"
+#include "replication/replica/ack_times.h"
 
 #include <sys/param.h>
 

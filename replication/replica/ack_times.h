@@ -2,10 +2,11 @@
  *
  * Sentinels decide by these times which replicas the primary waits for (topology/in_sync.h).
  *
- * Process: replicator. Locks, clocks and sockets: none. Times are monotonic milliseconds.
+ * Process: the one that has the link (loans.h). Locks, clocks and sockets: none. Times are
+ * monotonic milliseconds.
  */
-#ifndef KVSTASH_REPLICATOR_ACK_TIMES_H
-#define KVSTASH_REPLICATOR_ACK_TIMES_H
+#ifndef KVSTASH_REPLICA_ACK_TIMES_H
+#define KVSTASH_REPLICA_ACK_TIMES_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,0 +1,37 @@
+/* lend.h - lends the links to the replicas to the workers while the replicator sleeps
+ * (replica/loans.h).
+ *
+ * It lends all online links or none, and only while workers feed the stream. It keeps them while
+ * one has TLS, lags, or belongs to a tool, and while this process waits for an acknowledgement
+ * itself, as in a handover.
+ *
+ * Process: replicator. Locks: STREAM, for a moment. Crash: the workers close their copies of the
+ * sockets, and the replicas reconnect.
+ */
+#ifndef KVSTASH_REPLICATOR_LEND_H
+#define KVSTASH_REPLICATOR_LEND_H
+
+#include <ev.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+struct replicator;
+
+struct lend {
+    unsigned lent;     /* how many links the workers have */
+    bool is_returned;  /* a worker has returned the last loan early */
+    uint64_t pushes;   /* loans_sh's, */
+    int64_t pushed_ns; /* and when this process last found that changed */
+    ev_timer term;     /* ends a loan */
+};
+
+/* Ends the loan of a dead replicator. Call it before any other use of the links' entries. */
+void lend_open(struct replicator *r);
+/* The last thing before the process waits. */
+void lend_links(struct replicator *r);
+/* The first thing after the wait. It may disconnect replicas. */
+void lend_take_back(struct replicator *r);
+/* Links have ended: the workers must close their copies of the sockets. */
+void lend_forget_ended(struct replicator *r);
+
+#endif
