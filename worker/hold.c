@@ -220,7 +220,7 @@ hold_before_wait(struct worker *w)
     const uint64_t announced = w->announced;
     if (w->held.first)
         w->announced = atomic_load(&r->header->ticket);
-    const bool is_fed = push_turn(w, w->announced != announced);
+    const bool is_fed = push_turn(w->held.first != NULL, w->announced != announced);
     if (!shm_ring_logging(r))
         return;
     const struct shm_ring_sh *ring = &r->rings[w->engine.slot];

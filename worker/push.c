@@ -24,6 +24,9 @@ struct copy {
 };
 
 static struct {
+    struct ev_loop *loop;
+    const struct heritage *heritage;
+    struct engine *engine;
     struct loans_sh *loans;
     struct stream_feed feed;
     struct copy copy[LOAN_LINKS];
@@ -41,10 +44,10 @@ downstream_of(uint32_t entry)
 
 /* The replicator then reads what has come, and sends what is left. */
 static void
-return_links(const struct worker *w)
+return_links(void)
 {
     atomic_store(&push.loans->links_lent, 0);
-    stream_feed_wake_replicator(w->heritage);
+    stream_feed_wake_replicator(push.heritage);
 }
 
 /* ---- copies of the sockets ------------------------------------------------------------------- */
@@ -61,14 +64,14 @@ copy_of(uint64_t client)
 /* libev removes a socket from epoll only when it gets an unwanted event. Input that another process
  * reads first brings no event, and would wake this one for ever. A wait for room brings one. */
 static void
-listen_to(struct worker *w, struct copy *c, bool listens)
+listen_to(struct copy *c, bool listens)
 {
     if (c->listens == listens)
         return;
     c->listens = listens;
-    ev_io_stop(w->loop, &c->io);
+    ev_io_stop(push.loop, &c->io);
     ev_io_set(&c->io, c->io.fd, listens ? EV_READ : EV_WRITE);
-    ev_io_start(w->loop, &c->io);
+    ev_io_start(push.loop, &c->io);
 }
 
 static bool
@@ -88,15 +91,15 @@ close_socket(const struct link_socket *link, int fd)
 }
 
 static void
-close_copy(struct worker *w, struct copy *c)
+close_copy(struct copy *c)
 {
-    ev_io_stop(w->loop, &c->io);
+    ev_io_stop(push.loop, &c->io);
     close_socket(&c->link, c->io.fd);
     *c = (struct copy){0};
 }
 
 static void
-close_ended(struct worker *w)
+close_ended(void)
 {
     const uint32_t ended = atomic_load(&push.loans->links_ended);
     if (ended == push.links_ended)
@@ -104,17 +107,17 @@ close_ended(struct worker *w)
     push.links_ended = ended;
     for (struct copy *c = push.copy; c < push.copy + LOAN_LINKS; c++)
         if (c->link.client != 0 && has_ended(&c->link))
-            close_copy(w, c);
+            close_copy(c);
 }
 
 static void on_event(struct ev_loop *loop, ev_io *io, int events);
 
 static void
-take_copies(const struct worker *w)
+take_copies(void)
 {
     struct link_socket link;
     int fd;
-    while (fd_pass_take(w->heritage->passage.give, &link, sizeof link, &fd)) {
+    while (fd_pass_take(push.heritage->passage.give, &link, sizeof link, &fd)) {
         if (fd < 0)
             continue; /* no descriptor is free */
         conn_table_own_copy(fd);
@@ -131,7 +134,7 @@ take_copies(const struct worker *w)
 /* The replicator does not listen to lent links, so each worker that waits for them must. Without
  * the lock this may see an older loan; the next one then wakes the worker. */
 static void
-listen_to_links(struct worker *w)
+listen_to_links(void)
 {
     struct loans_sh *l = push.loans;
     /* seq_cst; pairs with the replicator's exchange after it has lent */
@@ -140,15 +143,15 @@ listen_to_links(struct worker *w)
     for (unsigned i = 0; i < atomic_load(&l->links_lent); i++) {
         const uint64_t client = l->link[i].client;
         if (!copy_of(client))
-            take_copies(w);
+            take_copies();
         struct copy *c = copy_of(client);
         if (!c) {
             atomic_store(&l->lacks_sockets, 1);
             atomic_store(&l->awaits_loan, 1);
-            return_links(w);
+            return_links();
             return;
         }
-        listen_to(w, c, true);
+        listen_to(c, true);
         push.has_waited = true;
     }
 }
@@ -204,23 +207,22 @@ receive(const struct copy *c)
 static void
 on_event(struct ev_loop *loop, ev_io *io, int events)
 {
-    struct worker *w = ev_userdata(loop);
     struct copy *c = (struct copy *)io;
     enum input got = INPUT_OTHER;
     if (events & EV_WRITE) { /* see listen_to */
         ev_io_stop(loop, io);
         return;
     }
-    if (loans_enter(&w->engine, PATIENCE_US)) {
+    if (loans_enter(push.engine, PATIENCE_US)) {
         got = receive(c);
-        loans_leave(&w->engine);
+        loans_leave(push.engine);
     }
     if (got == INPUT_ACKS)
-        link_acks_wake_workers(w->heritage, &w->engine);
+        link_acks_wake_workers(push.heritage, push.engine);
     if (got == INPUT_OTHER)
-        return_links(w);
+        return_links();
     if (got == INPUT_OTHER || got == INPUT_NOT_LENT)
-        listen_to(w, c, false);
+        listen_to(c, false);
 }
 
 /* ---- sending --------------------------------------------------------------------------------- */
@@ -283,9 +285,9 @@ feed(const struct engine *e)
 /* It does not wait for the lock: with many busy workers the persister and the replicator take over,
  * on cores of their own. */
 static bool
-push_now(struct worker *w)
+push_now(void)
 {
-    struct engine *e = &w->engine;
+    struct engine *e = push.engine;
     if (!atomic_load(&push.loans->is_feed_lent) || !loans_enter(e, 0))
         return false;
     const uint64_t from = replica_offset(push.feed.replica);
@@ -295,35 +297,35 @@ push_now(struct worker *w)
         from / UPKEEP_BYTES;
     loans_leave(e);
     if (!is_sent || needs_upkeep)
-        stream_feed_wake_replicator(w->heritage);
+        stream_feed_wake_replicator(push.heritage);
     return is_fed && !needs_upkeep;
 }
 
 /* ---- the worker's loop ----------------------------------------------------------------------- */
 
 bool
-push_turn(struct worker *w, bool has_held)
+push_turn(bool holds, bool has_news)
 {
-    struct engine *e = &w->engine;
+    struct engine *e = push.engine;
     const bool has_asked = e->has_asked_replicas;
     e->has_asked_replicas = false;
-    close_ended(w);
-    const bool waits = w->held.first || e->ack_waits;
-    const bool is_fed = waits && (has_held || has_asked) && push_now(w);
+    close_ended();
+    const bool waits = holds || e->ack_waits;
+    const bool is_fed = waits && (has_news || has_asked) && push_now();
     if (has_asked && !is_fed)
         persist_ask(e);
     if (waits)
-        listen_to_links(w);
+        listen_to_links();
     return is_fed;
 }
 
 void
-push_cron(struct worker *w)
+push_cron(void)
 {
-    close_ended(w);
+    close_ended();
     if (!push.has_waited) {
         for (struct copy *c = push.copy; c < push.copy + LOAN_LINKS; c++)
-            listen_to(w, c, false);
+            listen_to(c, false);
         stream_feed_rest(&push.feed);
         buf_destroy(&push.out);
     }
@@ -333,21 +335,24 @@ push_cron(struct worker *w)
 /* A predecessor may have died after it had fed the stream or read an acknowledgement, and before it
  * woke anybody. */
 void
-push_start(struct worker *w)
+push_start(struct ev_loop *loop, const struct heritage *h, struct engine *e)
 {
-    push.loans = loans_shared(w->engine.control);
-    stream_feed_open(&push.feed, &w->engine, false);
+    push.loop = loop;
+    push.heritage = h;
+    push.engine = e;
+    push.loans = loans_shared(push.engine->control);
+    stream_feed_open(&push.feed, push.engine, false);
     resp_parser_init(&push.parser);
     if (!atomic_load(&push.loans->is_feed_lent))
         return;
-    persist_ask(&w->engine);
-    return_links(w);
+    persist_ask(push.engine);
+    return_links();
 }
 
 void
-push_end(struct worker *w)
+push_end(void)
 {
     for (struct copy *c = push.copy; c < push.copy + LOAN_LINKS; c++)
         if (c->link.client != 0)
-            close_copy(w, c);
+            close_copy(c);
 }

@@ -9,15 +9,18 @@
 #ifndef KVSTASH_WORKER_PUSH_H
 #define KVSTASH_WORKER_PUSH_H
 
-#include "worker/worker.h"
+#include <ev.h>
 
-void push_start(struct worker *w);
-/* Call it before each wait. has_held: held replies need records that may not be in the stream yet.
- * True: the stream has all commits so far, so the persister need not wake up for them. */
-bool push_turn(struct worker *w, bool has_held);
+#include "runtime/server/engine.h"
+#include "runtime/server/heritage.h"
+
+void push_start(struct ev_loop *loop, const struct heritage *h, struct engine *e);
+/* Call it before each wait. holds: the worker holds replies. has_news: these may need records that
+ * the stream lacks. True: the persister need not wake up for the commits so far. */
+bool push_turn(bool holds, bool has_news);
 /* Call it ten times a second. */
-void push_cron(struct worker *w);
+void push_cron(void);
 /* Call it after the loop's last turn, because the table of descriptors outlives the worker. */
-void push_end(struct worker *w);
+void push_end(void);
 
 #endif

@@ -161,7 +161,7 @@ on_cron(struct ev_loop *loop, ev_timer *t, int events)
     int64_t now_ns = clock_ns();
     (void)events;
     atomic_store_explicit(&w->engine.region->slots[w->engine.slot].heartbeat_ns, (uint64_t)now_ns, memory_order_relaxed);
-    push_cron(w);
+    push_cron();
     if (busy_script_runs(w))
         return;
     /* The sample that ends a doze weighs as much as the others, so it gets their length. */
@@ -330,7 +330,7 @@ start_watchers(struct worker *w)
     remote_wake_start(w);
     waits_start(w);
     relays_start(w);
-    push_start(w);
+    push_start(w->loop, w->heritage, &w->engine);
     accept_start(w);
 }
 
@@ -378,7 +378,7 @@ worker_main(const struct heritage *h, unsigned slot)
     process_up(h, slot);
     ev_run(w.loop, 0);
     drain(&w);
-    push_end(&w);
+    push_end();
     if (w.transfers.together) /* others go on, and may get its number */
         conn_table_disown(w.transfers.fd);
     transfers_close(&w.transfers);
