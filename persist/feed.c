@@ -34,7 +34,7 @@ struct feed {
     struct loans_sh *loans;
     struct stream_feed feed;
     bool on;
-    bool is_lent;   /* then workers may change what `feed` leads to */
+    bool is_lent;   /* then workers may change the shared state of `feed` */
     uint64_t until; /* the ticket of a snapshot that the stream has not reached; or UINT64_MAX */
     /* before the last attempt at a snapshot point, the server applied a primary's stream */
     bool applies;

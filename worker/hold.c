@@ -107,7 +107,7 @@ hold_replies(struct conn *c)
     c->held = true;
     c->held_wait = (struct wait_clock){0};
     name_wait(c);
-    if (c->session.confirmed != 0 && !quorum_needs_replicas(&c->worker->engine))
+    if (c->session.confirmed != 0)
         quorum_ask(&c->worker->engine);
     c->held_at = worker_now(c->worker);
     c->held_next = NULL;

@@ -8,20 +8,14 @@
 #include "replication/replica/link_acks.h"
 #include "replication/replica/loans.h"
 #include "runtime/connections/conn_table.h"
+#include "runtime/connections/loop_epoll.h"
 #include "runtime/server/persist.h"
 #include "shm/shm_crash.h"
 
-/* A reader waits so long for the lock, because one acknowledgement may wake several workers. */
+/* A reader waits this long for the lock, because one acknowledgement may wake several workers. */
 #define PATIENCE_US 200u
-/* After so many bytes of the stream the owners release the rings, and trim the backlog. */
+/* After this many bytes of the stream the owners release the rings, and trim the backlog. */
 #define UPKEEP_BYTES (1u << 20)
-
-/* This worker's copy of a link's socket. */
-struct copy {
-    ev_io io;
-    struct link_socket link; /* client 0: there is no copy */
-    bool listens;
-};
 
 static struct {
     struct ev_loop *loop;
@@ -29,11 +23,15 @@ static struct {
     struct engine *engine;
     struct loans_sh *loans;
     struct stream_feed feed;
-    struct copy copy[LOAN_LINKS];
-    struct buf out;
     struct resp_parser parser;
-    uint32_t links_ended; /* loans_sh's at the last check of the copies */
-    bool has_waited;      /* for a lent link, since the last cron */
+    struct buf out;
+    ev_io copy[LOAN_LINKS]; /* of the links' sockets, in their order */
+    unsigned copies;
+    uint32_t sockets;     /* loans_sh's, to which the copies belong */
+    bool listens;         /* to all copies */
+    uint64_t pushes;      /* loans_sh's after this worker's last push */
+    bool is_alone;        /* the push before that was this worker's too */
+    uint64_t cron_pushes; /* `pushes` at the last cron */
 } push;                   /* a process is one worker */
 
 static struct downstream_sh *
@@ -52,108 +50,84 @@ return_links(void)
 
 /* ---- copies of the sockets ------------------------------------------------------------------- */
 
-static struct copy *
-copy_of(uint64_t client)
-{
-    for (struct copy *c = push.copy; c < push.copy + LOAN_LINKS; c++)
-        if (c->link.client == client)
-            return c;
-    return NULL;
-}
-
-/* libev removes a socket from epoll only when it gets an unwanted event. Input that another process
- * reads first brings no event, and would wake this one for ever. A wait for room brings one. */
 static void
-listen_to(struct copy *c, bool listens)
+listen_to_copies(bool listens)
 {
-    if (c->listens == listens)
-        return;
-    c->listens = listens;
-    ev_io_stop(push.loop, &c->io);
-    ev_io_set(&c->io, c->io.fd, listens ? EV_READ : EV_WRITE);
-    ev_io_start(push.loop, &c->io);
+    for (ev_io *io = push.copy; io < push.copy + push.copies && listens != push.listens; io++) {
+        if (listens) {
+            ev_io_set(io, io->fd, EV_READ);
+            ev_io_start(push.loop, io);
+        } else {
+            loop_epoll_remove(push.loop, io);
+        }
+    }
+    push.listens = listens;
 }
 
+static void
+close_copies(void)
+{
+    listen_to_copies(false);
+    while (push.copies > 0)
+        conn_table_close(push.copy[--push.copies].fd);
+}
+
+static void on_input(struct ev_loop *loop, ev_io *io, int events);
+
+/* Does this worker have the sockets of so many lent links? */
 static bool
-has_ended(const struct link_socket *link)
+has_copies(unsigned lent)
 {
-    const struct downstream_sh *f = downstream_of(link->entry);
-    return atomic_load(&f->state) != DOWNSTREAM_ONLINE || f->client != link->client;
+    return push.copies == lent && push.sockets == atomic_load(&push.loans->sockets);
 }
 
-/* A dead replicator could not end the connection, and the copies have kept it open. */
-static void
-close_socket(const struct link_socket *link, int fd)
-{
-    if (has_ended(link))
-        shutdown(fd, SHUT_RDWR);
-    conn_table_close(fd);
-}
-
-static void
-close_copy(struct copy *c)
-{
-    ev_io_stop(push.loop, &c->io);
-    close_socket(&c->link, c->io.fd);
-    *c = (struct copy){0};
-}
-
-static void
-close_ended(void)
-{
-    const uint32_t ended = atomic_load(&push.loans->links_ended);
-    if (ended == push.links_ended)
-        return;
-    push.links_ended = ended;
-    for (struct copy *c = push.copy; c < push.copy + LOAN_LINKS; c++)
-        if (c->link.client != 0 && has_ended(&c->link))
-            close_copy(c);
-}
-
-static void on_event(struct ev_loop *loop, ev_io *io, int events);
-
+/* It may get too few, if no descriptor is free. */
 static void
 take_copies(void)
 {
-    struct link_socket link;
-    int fd;
-    while (fd_pass_take(push.heritage->passage.give, &link, sizeof link, &fd)) {
-        if (fd < 0)
-            continue; /* no descriptor is free */
-        conn_table_own_copy(fd);
-        struct copy *c = copy_of(link.client) || has_ended(&link) ? NULL : copy_of(0);
-        if (!c) {
-            close_socket(&link, fd);
-            continue;
-        }
-        c->link = link;
-        ev_io_init(&c->io, on_event, fd, EV_READ);
+    int fds[LOAN_LINKS];
+    close_copies();
+    fd_pass_take_all(push.heritage->passage.give, &push.sockets, sizeof push.sockets, fds,
+        &push.copies, MSG_PEEK);
+    for (unsigned i = 0; i < push.copies; i++) {
+        SHM_POINT();
+        conn_table_own(fds[i]);
+        ev_io_init(&push.copy[i], on_input, fds[i], EV_READ);
     }
 }
 
-/* The replicator does not listen to lent links, so each worker that waits for them must. Without
- * the lock this may see an older loan; the next one then wakes the worker. */
+/* Should this worker listen although none of its replies waits? Each acknowledgement wakes all who
+ * listen, so only the last one to push may. A lone writer saves system calls that way. Otherwise it
+ * stays until the replicas' delays are measured (ack_times.h). */
+static bool
+stays_listening(unsigned lent)
+{
+    bool is_measuring = false;
+    for (unsigned i = 0; i < lent; i++)
+        is_measuring |= downstream_of(push.loans->link[i].entry)->times.probe_ms != 0;
+    return push.pushes == atomic_load(&push.loans->pushes) && (push.is_alone || is_measuring);
+}
+
+/* The replicator does not listen to lent links, so each worker that waits for them must. */
 static void
-listen_to_links(void)
+update_listening(bool waits)
 {
     struct loans_sh *l = push.loans;
-    /* seq_cst; pairs with the replicator's exchange after it has lent */
-    if (atomic_load(&l->links_lent) == 0 && !atomic_load(&l->awaits_loan))
-        atomic_store(&l->awaits_loan, 1);
-    for (unsigned i = 0; i < atomic_load(&l->links_lent); i++) {
-        const uint64_t client = l->link[i].client;
-        if (!copy_of(client))
-            take_copies();
-        struct copy *c = copy_of(client);
-        if (!c) {
-            atomic_store(&l->lacks_sockets, 1);
-            atomic_store(&l->awaits_loan, 1);
+    unsigned lent = waits || push.listens ? atomic_load(&l->links_lent) : 0;
+    if (waits && lent > 0 && !has_copies(lent)) {
+        take_copies();
+        if (!has_copies(lent)) {
             return_links();
-            return;
+            lent = 0;
         }
-        listen_to(c, true);
-        push.has_waited = true;
     }
+    listen_to_copies(lent > 0 && (waits || stays_listening(lent)));
+    if (!waits || lent > 0 || atomic_load(&l->awaits_loan))
+        return;
+    /* The replicator lends, and then checks this word. Both are seq_cst. */
+    atomic_store(&l->awaits_loan, 1);
+    if (atomic_load(&l->links_lent) > 0)
+        return_links();
 }
 
 /* ---- reading --------------------------------------------------------------------------------- */
@@ -178,22 +152,19 @@ take_acks(struct link_loan_sh *link, size_t n)
     return buf_pending(&in) == 0;
 }
 
-enum input { INPUT_NONE, INPUT_ACKS, INPUT_OTHER, INPUT_NOT_LENT };
+enum input { INPUT_NONE, INPUT_ACKS, INPUT_OTHER };
 
 /* With the lock. After INPUT_OTHER the mark stays, and so the replicator finds the bytes. */
 static enum input
-receive(const struct copy *c)
+receive(const ev_io *io)
 {
-    struct link_loan_sh *link = push.loans->link;
-    const struct link_loan_sh *end = link + atomic_load(&push.loans->links_lent);
-    while (link < end && link->client != c->link.client)
-        link++;
-    if (link == end)
-        return INPUT_NOT_LENT;
+    struct link_loan_sh *link = &push.loans->link[io - push.copy];
+    if (!has_copies(atomic_load(&push.loans->links_lent)))
+        return INPUT_NONE; /* update_listening follows */
     if (atomic_exchange(&link->is_used, 1))
         return INPUT_OTHER;
     SHM_POINT();
-    const ssize_t n = recv(c->io.fd, link->in, sizeof link->in, 0);
+    const ssize_t n = recv(io->fd, link->in, sizeof link->in, 0);
     SHM_POINT();
     if (n > 0 ? !take_acks(link, (size_t)n) : n == 0 || errno != EAGAIN)
         return INPUT_OTHER;
@@ -205,61 +176,68 @@ receive(const struct copy *c)
 }
 
 static void
-on_event(struct ev_loop *loop, ev_io *io, int events)
+on_input(struct ev_loop *loop, ev_io *io, int events)
 {
-    struct copy *c = (struct copy *)io;
     enum input got = INPUT_OTHER;
-    if (events & EV_WRITE) { /* see listen_to */
-        ev_io_stop(loop, io);
-        return;
-    }
+    (void)loop;
+    (void)events;
     if (loans_enter(push.engine, PATIENCE_US)) {
-        got = receive(c);
+        got = receive(io);
         loans_leave(push.engine);
     }
     if (got == INPUT_ACKS)
         link_acks_wake_workers(push.heritage, push.engine);
     if (got == INPUT_OTHER)
         return_links();
-    if (got == INPUT_OTHER || got == INPUT_NOT_LENT)
-        listen_to(c, false);
 }
 
 /* ---- sending --------------------------------------------------------------------------------- */
 
+/* Makes push.out the stream from this offset to its end. False: that is too much, or not kept. */
+static bool
+read_stream(uint64_t at, uint64_t n)
+{
+    if (push.out.len == n) /* the previous link was at the same offset */
+        return true;
+    buf_clear(&push.out, SIZE_MAX);
+    if (n > LOAN_SEND_BYTES || !buf_reserve(&push.out, n) ||
+        shm_stream_read(push.engine->region, &push.feed.replica->stream, at, push.out.data, n) != n)
+        return false;
+    push.out.len = n;
+    return true;
+}
+
 /* With the lock. False: the replica lacks more. */
 static bool
-send_to(struct engine *e, struct link_loan_sh *link)
+send_to(struct link_loan_sh *link, int fd)
 {
-    const struct copy *c = copy_of(link->client);
-    const struct replica_sh *r = push.feed.replica;
-    const uint64_t at = atomic_load(&link->at), lacks = replica_offset(r) - at;
-    if (lacks == 0)
-        return true;
-    if (!c || lacks > LOAN_SEND_BYTES || !buf_reserve(&push.out, lacks) ||
-        shm_stream_read(e->region, &r->stream, at, push.out.data, lacks) != lacks ||
-        atomic_exchange(&link->is_used, 1))
+    struct engine *e = push.engine;
+    const uint64_t at = atomic_load(&link->at), lacks = push.feed.stream.at - at;
+    if (!read_stream(at, lacks) || atomic_exchange(&link->is_used, 1))
         return false;
     link_acks_sent(e, downstream_of(link->entry), at);
     SHM_POINT();
-    const ssize_t n = send(c->io.fd, push.out.data, lacks, MSG_NOSIGNAL);
+    const ssize_t n = send(fd, push.out.data, lacks, MSG_NOSIGNAL);
     const size_t sent = n > 0 ? (size_t)n : 0;
     SHM_POINT();
     atomic_store_explicit(&link->at, at + sent, memory_order_release);
     SHM_POINT();
     atomic_store_explicit(&link->is_used, 0, memory_order_release);
-    link_acks_count(e, 0, sent);
+    replica_count_bytes(e->control, e->slot, 0, sent);
     return sent == lacks;
 }
 
 /* With the lock. False: the replicator has to send. */
 static bool
-send_to_all(struct engine *e)
+send_to_all(void)
 {
     const unsigned lent = atomic_load(&push.loans->links_lent);
-    bool is_sent = lent > 0;
+    if (lent == 0 || !has_copies(lent))
+        return false;
+    bool is_sent = true;
+    buf_clear(&push.out, SIZE_MAX);
     for (unsigned i = 0; i < lent; i++)
-        is_sent &= send_to(e, &push.loans->link[i]);
+        is_sent &= send_to(&push.loans->link[i], push.copy[i].fd);
     return is_sent;
 }
 
@@ -271,7 +249,9 @@ feed(const struct engine *e)
     struct stream_feed *f = &push.feed;
     if (!atomic_load(&l->is_feed_lent) || atomic_exchange(&l->is_feed_used, 1))
         return false;
-    atomic_fetch_add_explicit(&l->pushes, 1, memory_order_relaxed);
+    const uint64_t pushes = atomic_fetch_add_explicit(&l->pushes, 1, memory_order_relaxed);
+    push.is_alone = pushes == push.pushes;
+    push.pushes = pushes + 1;
     stream_feed_resume(f);
     stream_feed_take_asks(f);
     const bool has_all = stream_feed_group(f, atomic_load(&e->region->header->ticket));
@@ -292,7 +272,7 @@ push_now(void)
         return false;
     const uint64_t from = replica_offset(push.feed.replica);
     push.feed.has_published = false;
-    const bool is_fed = feed(e), is_sent = !push.feed.has_published || send_to_all(e);
+    const bool is_fed = feed(e), is_sent = !push.feed.has_published || send_to_all();
     const bool needs_upkeep = replica_offset(push.feed.replica) / UPKEEP_BYTES !=
         from / UPKEEP_BYTES;
     loans_leave(e);
@@ -309,27 +289,30 @@ push_turn(bool holds, bool has_news)
     struct engine *e = push.engine;
     const bool has_asked = e->has_asked_replicas;
     e->has_asked_replicas = false;
-    close_ended();
+    if (push.copies > 0 && push.sockets != atomic_load(&push.loans->sockets))
+        close_copies();
     const bool waits = holds || e->ack_waits;
     const bool is_fed = waits && (has_news || has_asked) && push_now();
     if (has_asked && !is_fed)
         persist_ask(e);
-    if (waits)
-        listen_to_links();
+    update_listening(waits);
     return is_fed;
+}
+
+void
+push_pause(void)
+{
+    listen_to_copies(false);
 }
 
 void
 push_cron(void)
 {
-    close_ended();
-    if (!push.has_waited) {
-        for (struct copy *c = push.copy; c < push.copy + LOAN_LINKS; c++)
-            listen_to(c, false);
+    if (push.pushes == push.cron_pushes) {
         stream_feed_rest(&push.feed);
         buf_destroy(&push.out);
     }
-    push.has_waited = false;
+    push.cron_pushes = push.pushes;
 }
 
 /* A predecessor may have died after it had fed the stream or read an acknowledgement, and before it
@@ -343,7 +326,7 @@ push_start(struct ev_loop *loop, const struct heritage *h, struct engine *e)
     push.loans = loans_shared(push.engine->control);
     stream_feed_open(&push.feed, push.engine, false);
     resp_parser_init(&push.parser);
-    if (!atomic_load(&push.loans->is_feed_lent))
+    if (!shm_ring_used_for(e->region, SHM_RING_STREAM))
         return;
     persist_ask(push.engine);
     return_links();
@@ -352,7 +335,5 @@ push_start(struct ev_loop *loop, const struct heritage *h, struct engine *e)
 void
 push_end(void)
 {
-    for (struct copy *c = push.copy; c < push.copy + LOAN_LINKS; c++)
-        if (c->link.client != 0)
-            close_copy(c);
+    close_copies();
 }

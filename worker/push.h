@@ -4,7 +4,7 @@
  * It borrows the feed and the links for that (replica/loans.h), and has copies of the links'
  * sockets. Writes for which nobody waits stay with the persister, which gathers them.
  *
- * Process: worker. Locks: STREAM. Crash: the successor closes the copies, and asks for new ones.
+ * Process: worker. Locks: STREAM. Crash: the successor closes the copies, and takes new ones.
  */
 #ifndef KVSTASH_WORKER_PUSH_H
 #define KVSTASH_WORKER_PUSH_H
@@ -18,6 +18,8 @@ void push_start(struct ev_loop *loop, const struct heritage *h, struct engine *e
 /* Call it before each wait. holds: the worker holds replies. has_news: these may need records that
  * the stream lacks. True: the persister need not wake up for the commits so far. */
 bool push_turn(bool holds, bool has_news);
+/* Call it in push_turn's place while a script runs, since no held reply leaves then. */
+void push_pause(void);
 /* Call it ten times a second. */
 void push_cron(void);
 /* Call it after the loop's last turn, because the table of descriptors outlives the worker. */

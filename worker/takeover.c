@@ -7,8 +7,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <sys/epoll.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "runtime/acl/acl_users.h"
@@ -600,26 +598,9 @@ inherit_own_descriptors(unsigned slot)
 {
     for (int fd = 0; fd <= conn_table_highest(); fd++) {
         uint32_t owner = atomic_load(&conn_table_of(fd)->owner);
-        if (conn_owner_state(owner) != CONN_OWN || conn_owner_slot(owner) != slot)
-            continue;
-        if (owner & CONN_COPY)
-            conn_table_close(fd);
-        else
+        if (conn_owner_state(owner) == CONN_OWN && conn_owner_slot(owner) == slot)
             remote_inherit(fd);
     }
-}
-
-/* libev does not reveal its descriptor, so this replaces the C library's function. When the loop
- * creates a new instance, it has closed the old one. */
-int
-epoll_create1(int flags)
-{
-    static int before = -1;
-    int fd = (int)syscall(SYS_epoll_create1, flags);
-    if (before >= 0)
-        conn_table_disown(before);
-    conn_table_own(before = fd);
-    return fd;
 }
 
 void

@@ -49,8 +49,8 @@ struct worker {
     const struct heritage *heritage;
     struct ev_loop *loop;
     struct engine engine;
-    uint64_t streamed;          /* head of its ring of the log when the persister was woken for followers last */
-    uint64_t announced;         /* the next ticket when it last woke the persister for held replies */
+    uint64_t streamed;          /* head of its ring of the log when it last had the stream fed */
+    uint64_t announced;         /* the next ticket when it last had the log read for held replies */
     struct conn *conns;        /* all connections, newest first */
     struct conn *monitors;     /* those that show commands (monitors.h) */
     struct conn *parked, **parked_end; /* those whose next command waits, for memory or a lock or the end of a pause, oldest first */

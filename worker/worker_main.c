@@ -80,6 +80,7 @@ on_before_wait(struct ev_loop *loop, ev_prepare *p, int events)
     doze_pace_cron(w->engine.control, loop, &w->cron);
     if (busy_script_runs(w)) {
         turn_run_beside(w);
+        push_pause();
         return;
     }
     hold_release(w);

@@ -178,7 +178,7 @@ progress_time_ns(const struct watchdog *w, unsigned slot, int64_t before_ns, int
 }
 
 /* Has a signal or a debugger stopped it with the lock of replica/loans.h? That stops replication,
- * and with it the lease. A death costs a worker's clients less. */
+ * and with it the lease. Killing it harms clients less than waiting. */
 static bool
 stops_replication(const struct watchdog *w, unsigned slot, int64_t now, char *state)
 {

@@ -58,8 +58,7 @@ reply_offset(struct cmd *c)
         return;
     }
     resp_out_int(c->out, (int64_t)replica_offset(r));
-    if (!quorum_needs_replicas(c->engine))
-        quorum_ask(c->engine);
+    quorum_ask(c->engine);
 }
 
 static bool

@@ -2,7 +2,7 @@
 #include "replication/replica/cmd_wait.h"
 
 #include "runtime/clients/waiting.h"
-#include "replication/replica/quorum.h"
+#include "replication/replica/replica.h"
 #include "runtime/call/cmd.h"
 #include "runtime/server/persist.h"
 
@@ -120,8 +120,10 @@ wait_on(struct cmd *c, const struct ack_wait *what)
     atomic_fetch_or(
         &r->awaited[e->slot], REPLICA_CLIENTS_WAIT | (w->local > 0 ? REPLICA_DISKS_WAIT : 0));
     e->synced_seen = UINT64_MAX; /* forces a check in this turn */
-    if (w->replicas > 0)
-        quorum_ask(e);
+    if (w->replicas > 0) { /* also with a quorum, because a new replica may have said nothing */
+        atomic_fetch_add(&r->asks, 1);
+        e->has_asked_replicas = true;
+    }
     if (w->disks)
         persist_ask(e);
 }

@@ -33,15 +33,4 @@ enum link_ack link_acks_take(
 /* Wakes the other workers whose clients wait for replicas (cmd_wait.h, quorum.h). */
 void link_acks_wake_workers(const struct heritage *h, const struct engine *e);
 
-/* Counts for INFO the bytes received from the primary and sent to replicas. */
-static inline void
-link_acks_count(struct engine *e, size_t in, size_t out)
-{
-    struct control_slot_sh *own = &e->control->slot[e->slot];
-    atomic_fetch_add_explicit(&own->bytes_in, in, memory_order_relaxed);
-    atomic_fetch_add_explicit(&own->repl_in, in, memory_order_relaxed);
-    atomic_fetch_add_explicit(&own->bytes_out, out, memory_order_relaxed);
-    atomic_fetch_add_explicit(&own->repl_out, out, memory_order_relaxed);
-}
-
 #endif

@@ -9,12 +9,15 @@
  *      lent, and otherwise the worker that holds the lock STREAM.
  *   2. An owner lends only while it has no work, and takes back before it does any. It clears its
  *      word, and then passes through the lock. So it needs no lock for its work.
- *   3. A worker waits for nothing while it holds the lock, and does a bounded amount of work. If it
+ *   3. A worker waits for nothing while it holds the lock, and feeds one group at most. If it
  *      cannot have the lock or the loan, or leaves work undone, it wakes the owner.
  *   4. A worker marks what it uses, and clears the mark when the shared state is whole again. Only
  *      the owner repairs what is marked: the persister continues after the stream's published end,
  *      and the replicator asks the kernel how many bytes have moved. So a link outlives a worker,
  *      and no byte is sent twice.
+ *   5. A socket of which a worker may have a copy is shut down, or lies in a message that waits in
+ *      the handoff socket, on the opposite way to those of sync_handoff.h. Workers get their copies
+ *      by peeking at that message. The next replicator takes it, and ends the connections.
  *
  * Nobody can take the lock from a stopped worker, which could still send later. The master kills
  * such a worker early (master/supervise/watchdog.h).
@@ -25,15 +28,15 @@
 #ifndef KVSTASH_REPLICA_LOANS_H
 #define KVSTASH_REPLICA_LOANS_H
 
+#include "lib/base/fd_pass.h"
 #include "replication/replica/stream_feed.h"
 
-#define LOAN_LINKS 4u                /* with more replicas the replicator sends to all */
-#define LOAN_INPUT_BYTES 2048u       /* a worker reads at most so much at once, */
-#define LOAN_SEND_BYTES (512u << 10) /* and sends so much */
+#define LOAN_LINKS FD_PASS_MOST      /* with more replicas the replicator sends to all */
+#define LOAN_INPUT_BYTES 2048u       /* a worker reads at most this much at once, */
+#define LOAN_SEND_BYTES (512u << 10) /* and sends this much */
 
 /* A link to an online replica. The replicator fills it in before each loan. */
 struct link_loan_sh {
-    uint64_t client;           /* downstream_sh.client */
     uint32_t entry;            /* in replica_sh.downstream */
     _Atomic uint32_t is_used;  /* the mark: more bytes may have moved than the next two say */
     _Atomic uint64_t at;       /* the next byte of the stream to send */
@@ -44,23 +47,15 @@ struct link_loan_sh {
 struct loans_sh {
     /* ---- workers read these in each turn ---- */
     _Atomic uint32_t is_feed_lent;
-    _Atomic uint32_t links_lent;  /* how many of `link`; a worker may return them by storing 0 */
-    _Atomic uint32_t links_ended; /* counts the ends of links whose sockets workers may have */
+    _Atomic uint32_t links_lent; /* how many of `link`; a worker may return them by storing 0 */
+    _Atomic uint32_t sockets;    /* the number of the message that has the sockets of `link` */
     /* ---- from workers to the replicator ---- */
     _Alignas(64) _Atomic uint64_t pushes; /* counts the times that a worker has fed the stream */
-    _Atomic uint32_t lacks_sockets;       /* a worker needs copies of the links' sockets */
     _Atomic uint32_t awaits_loan;         /* a worker would listen if the links were lent */
     /* ---- what is lent ---- */
     _Atomic uint32_t is_feed_used; /* the mark */
     struct stream_feed_sh feed;
     struct link_loan_sh link[LOAN_LINKS];
-};
-
-/* The replicator passes this to any worker, with a copy of the link's socket. It travels the
- * opposite way to sync_handoff.h's messages. */
-struct link_socket {
-    uint64_t client;
-    uint32_t entry;
 };
 
 static inline struct loans_sh *
@@ -69,7 +64,7 @@ loans_shared(const struct control_sh *c)
     return part_shared(c, PART_loans);
 }
 
-/* Takes the lock for a worker. False: it has stayed busy for so long. */
+/* Takes the lock for a worker. False: it has stayed busy for this long. */
 bool loans_enter(struct engine *e, uint32_t patience_us);
 void loans_leave(struct engine *e);
 /* For an owner: clears is_feed_lent or links_lent, and waits until no worker uses that loan.

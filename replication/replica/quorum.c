@@ -185,6 +185,8 @@ quorum_lease_is_enough(const struct engine *e)
 void
 quorum_ask(struct engine *e)
 {
+    if (quorum_needs_replicas(e)) /* the feed asks after each write */
+        return;
     atomic_fetch_add(&replica_shared(e->control)->asks, 1);
     e->has_asked_replicas = true;
 }

@@ -64,8 +64,8 @@ bool quorum_applies(const struct engine *e, const struct session *s);
 bool quorum_needs_replicas(const struct engine *e);
 /* Replicas with a link to this server, also during their full sync. */
 unsigned quorum_count_connected(const struct replica_sh *r);
-/* Requests acknowledgements for all commits so far. The worker passes the request on before it
- * waits (worker/push.h). With quorum_needs_replicas each write does so anyway. */
+/* Requests acknowledgements for all commits so far, unless each write does so anyway. The worker
+ * passes the request on before it waits (worker/push.h). */
 void quorum_ask(struct engine *e);
 /* While `waits` is set, each acknowledgement wakes this worker. Call it before the last call of
  * quorum_has. */

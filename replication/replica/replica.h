@@ -299,5 +299,15 @@ replica_makes_snapshot(const struct replica_sh *r)
 {
     return atomic_load(&r->copy.ended) >> 1 != atomic_load(&r->copy.asked);
 }
+/* Counts for INFO the bytes received from the primary and sent to replicas. */
+static inline void
+replica_count_bytes(struct control_sh *c, unsigned slot, size_t in, size_t out)
+{
+    struct control_slot_sh *own = &c->slot[slot];
+    atomic_fetch_add_explicit(&own->bytes_in, in, memory_order_relaxed);
+    atomic_fetch_add_explicit(&own->repl_in, in, memory_order_relaxed);
+    atomic_fetch_add_explicit(&own->bytes_out, out, memory_order_relaxed);
+    atomic_fetch_add_explicit(&own->repl_out, out, memory_order_relaxed);
+}
 
 #endif

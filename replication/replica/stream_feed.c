@@ -43,7 +43,9 @@ stream_feed_begin(struct stream_feed *f, uint64_t ticket, uint64_t keep)
     shm_ring_open(&f->sh->reader, f->engine->region, ticket, keep);
     f->sh->reader.spilled = true; /* nobody may have released the records before it */
     f->sh->db = LOG_RENDER_NO_DB;
+    f->sh->asked = f->sh->ask_at = f->sh->getack_end = 0; /* a dead process may owe a GETACK */
     shm_stream_publish(&f->stream, ticket - 1);
+    f->has_published = true; /* or it may not have sent its last bytes */
     tickets_forget(&f->replica->tickets);
     atomic_store(&f->replica->quiet_to, 0);
 }
@@ -161,7 +163,7 @@ stream_feed_command(struct stream_feed *f, const char *command)
     return true;
 }
 
-/* Whoever asks has committed before. */
+/* A client commits before it asks, so the current ticket covers its writes. */
 void
 stream_feed_take_asks(struct stream_feed *f)
 {
@@ -180,7 +182,7 @@ stream_feed_getack(struct stream_feed *f)
         return true;
     const bool is_asked = sh->ask_at != 0 && sh->reader.expected >= sh->ask_at;
     if (is_asked || (f->stream.at != sh->getack_end && quorum_needs_replicas(f->engine))) {
-        /* After a failure of the owner the replicas need a full sync, so it does not repeat. */
+        /* If the owner finds no memory, the replicas need a full sync, and no GETACK. */
         if (!stream_feed_command(f, STREAM_FEED_GETACK) && !f->is_owner)
             return false;
         sh->getack_end = f->stream.at;

@@ -80,7 +80,7 @@ drop(struct downstream *f, const char *why)
         close(f->file);
     f->file = -1;
     atomic_store(&f->sh->state, DOWNSTREAM_NONE);
-    lend_forget_ended(f->r);
+    f->r->lend.is_outdated |= f->is_shared;
 }
 
 /* Keeps the whole backlog for OWED_NS, because a replica whose link broke will reconnect soon. */
@@ -203,7 +203,6 @@ downstream_inherit(struct replicator *r)
 {
     for (unsigned i = 0; i < DOWNSTREAM_MAX; i++)
         atomic_store(&r->sh->downstream[i].state, DOWNSTREAM_NONE);
-    lend_forget_ended(r);
     reserve_backlog(r);
     publish_needed(r);
 }
@@ -234,7 +233,7 @@ flush(struct downstream *f)
     if (!fd_send(f->fd, &f->out))
         downstream_drop_and_reserve(f, strerror(errno));
     else
-        link_acks_count(&f->r->engine, 0, had - buf_pending(&f->out));
+        replicator_count(f->r, 0, had - buf_pending(&f->out));
     if (f->gone || buf_pending(&f->out) > 0)
         return false;
     buf_clear(&f->out, PIECE);
@@ -258,7 +257,7 @@ send_file(struct downstream *f)
             return false;
         sent += (size_t)n;
         f->sent_ns = clock_ns();
-        link_acks_count(&f->r->engine, 0, (size_t)n);
+        replicator_count(f->r, 0, (size_t)n);
     }
     return f->file_at == f->file_end;
 }

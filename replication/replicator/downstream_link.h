@@ -43,6 +43,7 @@ struct downstream {
     enum { LINK_COUNTS_UNKNOWN, LINK_COUNTS_KNOWN, LINK_COUNTS_NONE } counts;
     uint32_t read_base, sent_base; /* the kernel's counts, less `received` and `at` */
     struct link_loan_sh *loan;     /* NULL: it is not lent */
+    bool is_shared;                /* workers may have copies of its socket */
     bool was_lent;                 /* during the last wait */
 };
 

@@ -1,6 +1,7 @@
 /* lend.c - see lend.h. */
 #include "replication/replicator/lend.h"
 
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "lib/base/clock.h"
@@ -9,6 +10,9 @@
 #include "replication/replica/link_acks.h"
 #include "replication/replica/loans.h"
 #include "replication/replicator/downstream_link.h"
+#include "runtime/connections/conn_table.h"
+#include "runtime/connections/loop_epoll.h"
+#include "runtime/exec/write_hold.h"
 #include "runtime/server/order.h"
 #include "shm/shm_crash.h"
 
@@ -31,25 +35,57 @@ on_term(struct ev_loop *loop, ev_timer *t, int events)
     (void)events;
 }
 
+/* ---- the message with the sockets ------------------------------------------------------------ */
+
+/* Takes the oldest message. ends: also ends its connections. False: there is none. */
+static bool
+drop_message(const struct replicator *r, bool ends)
+{
+    int fds[LOAN_LINKS];
+    unsigned n;
+    uint32_t number;
+    const bool has_one = fd_pass_take_all(
+        r->heritage->passage.give, &number, sizeof number, fds, &n, 0);
+    for (unsigned i = 0; i < n; i++) {
+        if (ends)
+            shutdown(fds[i], SHUT_RDWR);
+        close(fds[i]);
+    }
+    return has_one;
+}
+
+/* Replaces the message. The new one comes first, so that a successor always finds one. */
+static void
+share_sockets(struct replicator *r)
+{
+    int fds[LOAN_LINKS];
+    unsigned n = 0;
+    for (const struct downstream *f = r->replicas; f; f = f->next) {
+        if (!f->is_shared || f->gone)
+            continue;
+        xassert(n < LOAN_LINKS);
+        fds[n++] = f->fd;
+    }
+    const uint32_t number = atomic_load(&loans_of(r)->sockets) + 1;
+    if (!fd_pass_give_all(r->heritage->passage.take, &number, sizeof number, fds, n))
+        return;
+    SHM_POINT();
+    if (r->lend.has_message)
+        drop_message(r, false);
+    atomic_store(&loans_of(r)->sockets, number);
+    r->lend.has_message = true;
+    r->lend.is_outdated = false;
+}
+
 void
 lend_open(struct replicator *r)
 {
     ev_init(&r->lend.term, on_term);
     loans_take_back(&r->engine, &loans_of(r)->links_lent);
     r->lend.pushes = atomic_load(&loans_of(r)->pushes);
-}
-
-/* A copy that no worker has taken would keep its connection open. Workers ask again for those of
- * the other links. */
-void
-lend_forget_ended(struct replicator *r)
-{
-    struct link_socket link;
-    int fd;
-    atomic_fetch_add(&loans_of(r)->links_ended, 1);
-    while (fd_pass_take(r->heritage->passage.give, &link, sizeof link, &fd))
-        if (fd >= 0)
-            close(fd);
+    while (drop_message(r, true))
+        continue;
+    atomic_fetch_add(&loans_of(r)->sockets, 1);
 }
 
 /* ---- lending --------------------------------------------------------------------------------- */
@@ -65,13 +101,11 @@ do_workers_push(struct replicator *r)
     return now - r->lend.pushed_ns < TERM_NS;
 }
 
-/* A handover or a first lease must not wait for the end of a loan. */
+/* A handover, a shutdown or a first lease must not wait for the end of a loan. */
 static bool
 awaits_acks(struct replicator *r)
 {
-    struct control_sh *c = r->engine.control;
-    return atomic_load(&r->sh->failover.state) != FAILOVER_NONE ||
-        order_is_open(order_of(c, ORDER_AWAY)) || order_is_open(order_of(c, ORDER_SHUTDOWN)) ||
+    return write_hold_is_on(&r->engine) || order_is_open(order_of(r->engine.control, ORDER_AWAY)) ||
         (votes_needs_lease(&r->engine) && !votes_has_lease(&r->engine));
 }
 
@@ -82,7 +116,8 @@ is_counted(struct downstream *f)
 {
     uint32_t read, sent;
     if (f->counts == LINK_COUNTS_UNKNOWN) {
-        f->counts = tcp_count(f->fd, &read, &sent) ? LINK_COUNTS_KNOWN : LINK_COUNTS_NONE;
+        const bool is_usable = tcp_count(f->fd, &read, &sent) && conn_table_mark_link(f->fd);
+        f->counts = is_usable ? LINK_COUNTS_KNOWN : LINK_COUNTS_NONE;
         f->read_base = f->counts == LINK_COUNTS_KNOWN ? read - f->received : 0;
         f->sent_base = f->counts == LINK_COUNTS_KNOWN ? sent - (uint32_t)f->at : 0;
     }
@@ -112,36 +147,18 @@ find_links(struct replicator *r, struct downstream *links[LOAN_LINKS])
     return n;
 }
 
-static uint32_t
-entry_of(const struct downstream *f)
-{
-    return (uint32_t)(f->sh - f->r->sh->downstream);
-}
-
 static void
-pass_sockets(const struct replicator *r, struct downstream *const *links, unsigned n)
+lend_link(struct downstream *f, struct link_loan_sh *link)
 {
-    for (unsigned i = 0; i < n; i++) {
-        const struct link_socket link = {links[i]->sh->client, entry_of(links[i])};
-        fd_pass_give(r->heritage->passage.take, &link, sizeof link, links[i]->fd);
-    }
-}
-
-/* The first loan waits for room once, so that libev removes the socket from epoll (see listen_to in
- * worker/push.c). */
-static void
-lend_link(struct downstream *f, struct link_loan_sh *link, bool was_lent)
-{
-    link->client = f->sh->client;
-    link->entry = entry_of(f);
+    link->entry = (uint32_t)(f->sh - f->r->sh->downstream);
     atomic_store(&link->at, f->at);
     atomic_store(&link->received, f->received);
     atomic_store(&link->is_used, 0);
     f->loan = link;
-    if (was_lent)
+    if (f->was_lent) /* then epoll lacks it already */
         ev_io_stop(f->r->loop, &f->io);
     else
-        downstream_wait_for(f, EV_WRITE);
+        loop_epoll_remove(f->r->loop, &f->io);
 }
 
 void
@@ -150,13 +167,18 @@ lend_links(struct replicator *r)
     struct loans_sh *l = loans_of(r);
     struct downstream *links[LOAN_LINKS];
     unsigned n = r->replicas && do_workers_push(r) && !awaits_acks(r) ? find_links(r, links) : 0;
-    if (n > 0 && atomic_exchange(&l->lacks_sockets, 0))
-        pass_sockets(r, links, n);
-    if (r->lend.is_returned) /* else a worker that cannot use them would return them at once */
+    for (unsigned i = 0; i < n; i++) {
+        r->lend.is_outdated |= !links[i]->is_shared;
+        links[i]->is_shared = true;
+    }
+    if (r->lend.is_outdated)
+        share_sockets(r);
+    /* After a return this process reads first, or the worker would return them again at once. */
+    if (r->lend.is_outdated || r->lend.is_returned)
         n = 0;
     r->lend.is_returned = false;
     for (unsigned i = 0; i < n; i++)
-        lend_link(links[i], &l->link[i], links[i]->was_lent);
+        lend_link(links[i], &l->link[i]);
     for (struct downstream *f = r->replicas; f; f = f->next)
         f->was_lent = f->loan != NULL;
     r->lend.lent = n;
@@ -219,14 +241,13 @@ lend_take_back(struct replicator *r)
         return;
     r->lend.lent = 0;
     r->lend.is_returned = loans_take_back(&r->engine, &loans_of(r)->links_lent) == 0;
-    const bool had_lease = votes_has_lease(&r->engine);
     bool has_acked = false;
     for (struct downstream *f = r->replicas; f; f = f->next)
         if (f->loan)
             has_acked |= take_link(f);
     if (has_acked)
         lease_renew(r);
-    /* A worker has woken the others for each acknowledgement, unless it has died. */
-    if (r->lend.is_returned || had_lease != votes_has_lease(&r->engine))
+    /* Replies may wait for the lease, or their reader may have died before it woke the others. */
+    if (has_acked || r->lend.is_returned)
         link_acks_wake_workers(r->heritage, &r->engine);
 }

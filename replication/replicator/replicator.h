@@ -58,4 +58,10 @@ struct replicator {
     struct history_end demoted; /* where its stream ended when it last became a replica */
 };
 
+static inline void
+replicator_count(struct replicator *r, size_t in, size_t out)
+{
+    replica_count_bytes(r->engine.control, r->engine.slot, in, out);
+}
+
 #endif

@@ -11,7 +11,6 @@
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/base/log/log.h"
-#include "replication/replica/link_acks.h"
 #include "replication/replica/managed.h"
 #include "replication/replicator/upstream_link.h"
 #include "replication/replicator/client_entry.h"
@@ -237,7 +236,7 @@ static void
 receive_into_spool(struct upstream *l)
 {
     const size_t n = spool_receive(&l->spool, l->link.fd);
-    link_acks_count(&l->r->engine, n, 0);
+    replicator_count(l->r, n, 0);
     if (n > 0)
         atomic_store(&l->sh->heard_ms, clock_ms());
     if (n > 0 && l->loads && !spool_has_room(&l->spool))
@@ -260,7 +259,7 @@ receive(struct upstream *l)
                 ? "; no data was received: if its port uses TLS, tls-replication must be yes"
                 : "");
     } else if (n > 0) {
-        link_acks_count(&l->r->engine, (size_t)n, 0);
+        replicator_count(l->r, (size_t)n, 0);
         atomic_store_explicit(&l->sh->heard_ms, clock_ms(), memory_order_relaxed);
         handle_input(l);
     }

@@ -19,7 +19,6 @@
 #include <stdio.h>
 
 #include "lib/base/clock.h"
-#include "replication/replica/link_acks.h"
 #include "replication/replica/managed.h"
 #include "replication/replicator/peer_request.h"
 #include "runtime/server/order.h"
@@ -85,7 +84,7 @@ upstream_ahead_read(struct upstream *l, bool has_advanced)
         return;
     const ssize_t n = connect_receive(&l->link, RECEIVE_BYTES);
     if (n > 0) {
-        link_acks_count(&l->r->engine, (size_t)n, 0);
+        replicator_count(l->r, (size_t)n, 0);
         atomic_store(&l->sh->heard_ms, clock_ms());
     }
     if (received_offset(l) == l->told_received)

@@ -4,6 +4,7 @@
 #include "runtime/connections/conn_table.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <openssl/crypto.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -340,9 +341,9 @@ conn_table_highest(void)
 /* ---- owners ---------------------------------------------------------------------------------- */
 
 static uint32_t
-owner_word(enum conn_state state, unsigned to, uint32_t flags)
+owner_word(enum conn_state state, unsigned to, uint32_t tls)
 {
-    return (uint32_t)state | flags | table.slot << 9 | to << 17;
+    return (uint32_t)state | tls | table.slot << 9 | to << 17;
 }
 
 static void
@@ -356,13 +357,13 @@ raise_highest(uint32_t fd)
 
 /* False: there is no record for it. */
 static bool
-set_owner(int fd, enum conn_state state, uint32_t flags)
+set_owner(int fd, enum conn_state state, uint32_t tls)
 {
     struct conn_sh *c = conn_table_at(fd);
     if (!c)
         return false;
     raise_highest((uint32_t)fd); /* first: a successor searches only up to there */
-    atomic_store_explicit(&c->owner, owner_word(state, 0, flags), memory_order_release);
+    atomic_store_explicit(&c->owner, owner_word(state, 0, tls), memory_order_release);
     return true;
 }
 
@@ -414,12 +415,6 @@ conn_table_own(int fd)
 {
     if (table.slot != CONN_MASTER)
         set_owner(fd, CONN_OWN, 0);
-}
-
-void
-conn_table_own_copy(int fd)
-{
-    set_owner(fd, CONN_OWN, CONN_COPY);
 }
 
 void
@@ -527,6 +522,16 @@ conn_table_claim(int fd, bool tls)
 
 /* ---- what a descriptor is -------------------------------------------------------------------- */
 
+/* All copies of a descriptor share this flag, and it means nothing to a socket. */
+#define LINK_FLAG O_APPEND
+
+bool
+conn_table_mark_link(int fd)
+{
+    const int flags = fcntl(fd, F_GETFL);
+    return flags >= 0 && fcntl(fd, F_SETFL, flags | LINK_FLAG) == 0;
+}
+
 bool
 conn_table_is_client(int fd)
 {
@@ -537,7 +542,7 @@ conn_table_is_client(int fd)
     bool named = a.ss_family == AF_UNIX && len > sizeof(sa_family_t);
     len = sizeof a;
     return (named || a.ss_family == AF_INET || a.ss_family == AF_INET6) &&
-        getpeername(fd, (struct sockaddr *)&a, &len) == 0;
+        getpeername(fd, (struct sockaddr *)&a, &len) == 0 && !(fcntl(fd, F_GETFL) & LINK_FLAG);
 }
 
 bool

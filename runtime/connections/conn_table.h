@@ -61,9 +61,8 @@ enum conn_state {
 };
 
 /* The owner word: state : 8 | it came to a port for TLS : 1 | the worker's slot : 8 | the
- * receiver's slot, during a move : 8 | it is a copy of another process's socket : 1. */
+ * receiver's slot, during a move : 8. */
 #define CONN_TLS (1u << 8)
-#define CONN_COPY (1u << 25)
 static inline enum conn_state
 conn_owner_state(uint32_t owner)
 {
@@ -294,9 +293,7 @@ void conn_table_open(int fd);
 void conn_table_reset_tls(int fd);
 /* Records a descriptor that the worker has opened for itself; -1 is ignored. */
 void conn_table_own(int fd);
-/* The same for a copy of another process's socket, whose connection must outlive the worker. */
-void conn_table_own_copy(int fd);
-/* Forgets a descriptor of conn_table_own, which is closed already. */
+/* Forgets such a descriptor, which is closed already. */
 void conn_table_disown(int fd);
 /* close(2) for any descriptor. */
 void conn_table_close(int fd);
@@ -317,7 +314,10 @@ bool conn_table_serves(int fd);
 /* Claims a descriptor without an owner for this worker. False: it has an owner. */
 bool conn_table_claim(int fd, bool tls);
 
-/* Is it an incoming connection to one of the server's addresses? */
+/* Marks a socket as a replica's link, in all its copies. No process then takes one for a client's,
+ * or shuts it down after a worker's death. False: errno. */
+bool conn_table_mark_link(int fd);
+/* Is it an incoming connection to one of the server's addresses, and not marked as a link? */
 bool conn_table_is_client(int fd);
 /* Has some worker opened it for itself? */
 bool conn_table_is_workers(int fd);

@@ -3,7 +3,7 @@
  * A socket closes with the last table that has it. If processes share one table (CLONE_FILES of
  * clone(2)), one may die, and its sockets stay open under their numbers. So a dead worker's clients
  * are still connected when its successor looks for them (worker/takeover.h). A worker's `close`
- * still ends the connection at once, because there is no other copy.
+ * still ends the connection at once, because a client's socket has no other copy.
  *
  * Processes of other kinds serve no clients. Each takes a table of its own with its slot, and
  * closes the clients' sockets there: a copy would keep a connection open that its worker has

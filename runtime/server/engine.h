@@ -102,7 +102,7 @@ struct engine {
     struct admin_log admin;
     struct ack_wait *ack_waits; /* cmd_wait.c's: clients that wait for replicas; NULL: none */
     uint64_t acks_seen, synced_seen, role_seen; /* cmd_wait.c's */
-    bool has_asked_replicas;                    /* in this turn (quorum_ask) */
+    bool has_asked_replicas;                    /* for an acknowledgement, in this turn */
     struct evict *evict;                        /* evict.c's; NULL: it has not made room yet */
     bool cluster;                               /* key slots from CRC16 and hash tags */
     const struct cluster_map_sh *map;           /* cluster.c's: this turn's; NULL: none */

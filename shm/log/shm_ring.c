@@ -5,7 +5,7 @@
  * chain without it, the compare-and-swap of its word. Whoever takes over after a death repeats the last two from the note: the
  * word's generation makes a repeated swap fail. So nothing leaks, and nothing is freed twice.
  *
- * Process: the persister (or a test) reads. Locks: none to read; the switch passes over all shard locks once.
+ * Process: the persister, a worker that feeds replicas, or a test reads. Locks: none to read; the switch passes over all shard locks once.
  * Crash: a reader's death leaves tails and note where they were: its successor reads the records again.
  * Fails: a record that makes no sense is an assert: what writes it is this program.
  */
