@@ -12,6 +12,7 @@
 #include "cli/restore/restore_check.h"
 #include "cli/transfer/import_request.h"
 #include "lib/base/keyslot.h"
+#include "lib/format/rdb_value.h"
 
 #define TRIAL_KEY "kvstash-move-trial"
 #define KINDS_MAX 128u
@@ -147,6 +148,36 @@ move_check_not_halved(struct move_side *from, struct move_side *to, const uint64
         ok = !move_rules_halves(keys[i] * SHARD_LEEWAY, kept[i]) ||
             is_enough(to->fault, from->servers.all[i].name, keys[i], kept[i]);
     return ok;
+}
+
+static bool
+weigh_piece(void *arg, const struct rdb_piece *p)
+{
+    uint64_t *bytes = arg;
+    const bool has_value = p->kind == RDB_PIECE_STRING || p->kind == RDB_PIECE_ELEMENT ||
+        p->kind == RDB_PIECE_SCORED || p->kind == RDB_PIECE_FIELD || p->kind == RDB_PIECE_INDEXED ||
+        (p->kind == RDB_PIECE_PART && p->part == RDB_MODULE_STRING);
+    *bytes += 1 + (has_value ? p->value.len : 0) + (p->kind == RDB_PIECE_FIELD ? p->name.len : 0);
+    return true;
+}
+
+bool
+move_check_weigh(struct source *file, uint64_t *bytes)
+{
+    struct rdb_value reader = {.fn = weigh_piece, .arg = bytes};
+    struct item item;
+    enum source_result got;
+    *bytes = 0;
+    while ((got = file->next(file, &item)) == SOURCE_ITEM) {
+        if (item.kind != ITEM_KEY)
+            continue;
+        struct rdb_read r = rdb_read_of(item.value.data, 0, item.value.len);
+        *bytes += item.key.len;
+        if (!rdb_value_read(&reader, item.form, &r))
+            break;
+    }
+    rdb_value_free(&reader);
+    return got == SOURCE_END;
 }
 
 /* ---- snapshots for Redis and Valkey ---------------------------------------------------------- */

@@ -22,6 +22,9 @@ bool move_check_room(struct move_side *to);
 /* Would a copy with so many keys from each source shard leave at least half of the target's? Between
  * clusters that must hold for the slots of each source shard. */
 bool move_check_not_halved(struct move_side *from, struct move_side *to, const uint64_t *keys);
+/* Reads `file` to its end, and counts the bytes of its keys and their unpacked contents, which are about
+ * the same whoever has written it. False, without a fault: it cannot be read. */
+bool move_check_weigh(struct source *file, uint64_t *bytes);
 /* Reads `snapshots` to its end. Has this Redis or Valkey their databases, types, commands for search
  * indexes, and at least their size as maxmemory? */
 bool move_check_snapshots(struct move_side *to, struct source *snapshots);

@@ -59,14 +59,36 @@ is_still_empty(struct copy *c)
                 move_side_keys(c->to)));
 }
 
-/* Clients of an emptied source soon make its few keys again, such as queues. So the sizes count too. */
+static bool
+has_shrunk(uint64_t bytes, uint64_t former_bytes)
+{
+    return former_bytes > bytes * SHRINK_MAX + SMALL_BYTES;
+}
+
+/* Also true if a file cannot be read. */
+static bool
+have_contents_shrunk(struct copy *c, const char *kept)
+{
+    char error[SOURCE_ERROR_MAX];
+    uint64_t bytes, former_bytes;
+    struct source *now = move_snapshots_open(&c->snapshots);
+    struct source *former = source_open(kept, false, error);
+    const bool are_read = now && former && move_check_weigh(now, &bytes) &&
+        move_check_weigh(former, &former_bytes);
+    source_close(now);
+    source_close(former);
+    return !are_read || has_shrunk(bytes, former_bytes);
+}
+
+/* Clients of an emptied source soon make its few keys again, such as queues. So the sizes count too.
+ * Those of the files cost nothing, but Redis may pack a list or a bitmap a hundred times better. */
 static bool
 is_large_enough(struct copy *c)
 {
     const char *kept = c->to->servers.kept;
     struct stat file;
     if (!kept[0] || stat(kept, &file) != 0 ||
-        (uint64_t)file.st_size <= c->loaded->total * SHRINK_MAX + SMALL_BYTES)
+        !has_shrunk(c->loaded->total, (uint64_t)file.st_size) || !have_contents_shrunk(c, kept))
         return true;
     if (unlink(kept) == 0) /* each restart of a service would leave another one */
         plain_printf(stderr, "%s is deleted again; the target keeps its data\n", kept);

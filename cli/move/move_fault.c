@@ -24,7 +24,8 @@ move_fail_as(struct move_fault *f, const char *sentence)
 {
     static const char *const passing[] = {"Connection to ", "Could not connect to ", "LOADING ",
         "READONLY ", "MASTERDOWN ", "CLUSTERDOWN ", "MOVED ", "ASK ", "TRYAGAIN ", "BUSY ",
-        "NOREPLICAS ", "NOMASTERLINK ", "UNBLOCKED ", "KVSTASH MOVE BEGIN", "Another client is "};
+        "NOREPLICAS ", "NOMASTERLINK ", "UNBLOCKED ", "KVSTASH MOVE BEGIN", "Another client is ",
+        "max number of clients"};
     enum move_fault_kind kind = MOVE_FAULT_FINAL;
     for (size_t i = 0; i < sizeof passing / sizeof passing[0]; i++)
         if (strstr(sentence, passing[i]))

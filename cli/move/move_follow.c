@@ -448,6 +448,16 @@ ask_node_id(struct move_follow *f, unsigned shard)
     return ok;
 }
 
+/* When the first write is due, the source may be lost, or busy with a script. */
+static bool
+ask_commands(struct move_follow *f)
+{
+    struct resp_value *table = move_side_ask(f->from, 0, RESTORE_WORDS("COMMAND"));
+    return table &&
+        (command_filter_take_table(&f->commands, table) ||
+            move_fail_as(f->fault, f->commands.error));
+}
+
 bool
 move_follow_open(struct move_follow *f, struct move_side *from, struct move_side *to)
 {
@@ -467,7 +477,7 @@ move_follow_open(struct move_follow *f, struct move_side *from, struct move_side
     for (unsigned i = 0; move_side_is_cluster(from) && i < f->slots.shards; i++)
         if (!ask_node_id(f, i))
             return false;
-    return move_batch_open(&f->batch, to);
+    return ask_commands(f) && move_batch_open(&f->batch, to);
 }
 
 void

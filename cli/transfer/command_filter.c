@@ -36,14 +36,10 @@ is_fixed(const struct resp_value *flags)
     return true;
 }
 
-static bool
-load(struct command_filter *cf, const struct link_address *address)
+bool
+command_filter_take_table(struct command_filter *cf, struct resp_value *reply)
 {
-    if (!link_open(&cf->link, address))
-        return false;
-    cf->reply = link_command(&cf->link, 1, &(struct resp_arg){ .data = "COMMAND", .len = 7 });
-    if (cf->reply == NULL)
-        return false;
+    cf->reply = reply;
     cf->place = calloc(cf->reply->count + 1, sizeof *cf->place);
     for (size_t i = 0; cf->place != NULL && i < cf->reply->count; i++) {
         const struct resp_value *c = &cf->reply->child[i];
@@ -55,11 +51,35 @@ load(struct command_filter *cf, const struct link_address *address)
         p->has_keys = p->first > 0 || !is_fixed(&c->child[AT_FLAGS]);
     }
     if (cf->places == 0) {
-        snprintf(cf->link.error, sizeof cf->link.error, "cannot find the keys in the append-only file's commands: the server did not answer COMMAND");
+        snprintf(cf->error, sizeof cf->error, "cannot find the keys of commands: the server did not answer COMMAND");
         return false;
     }
     qsort(cf->place, cf->places, sizeof *cf->place, by_name);
+    cf->ready = true;
     return true;
+}
+
+static bool
+lost(struct command_filter *cf)
+{
+    snprintf(cf->error, sizeof cf->error, "%s", cf->link.error);
+    return false;
+}
+
+static bool
+connect_once(struct command_filter *cf, const struct link_address *address)
+{
+    cf->is_linked = cf->is_linked || link_open(&cf->link, address);
+    return cf->is_linked || lost(cf);
+}
+
+static bool
+load(struct command_filter *cf, const struct link_address *address)
+{
+    if (!connect_once(cf, address))
+        return false;
+    struct resp_value *reply = link_command(&cf->link, 1, &(struct resp_arg){ .data = "COMMAND", .len = 7 });
+    return reply != NULL ? command_filter_take_table(cf, reply) : lost(cf);
 }
 
 static const struct command_place *
@@ -102,25 +122,27 @@ visit_asked(struct command_filter *cf, const struct item *item, command_key_fn *
     buf_destroy(&out);
     struct resp_value *reply = sent ? link_read(&cf->link) : NULL;
     if (reply == NULL)
-        return false;
+        return lost(cf);
+    /* Other errors mean that the server can name no keys of this command. */
+    const bool is_busy = reply->type == RESP_ERROR && (strstr(reply->text, "BUSY ") != NULL || strstr(reply->text, "max number of clients") != NULL);
+    if (is_busy)
+        snprintf(cf->error, sizeof cf->error, "the server has refused COMMAND GETKEYS: %.500s", reply->text);
     for (size_t i = 0; reply->type == RESP_ARRAY && i < reply->count; i++)
         if (reply->child[i].text != NULL)
             fn(arg, (struct resp_arg){ .data = reply->child[i].text, .len = reply->child[i].len });
     resp_value_destroy(reply);
-    return true;
+    return !is_busy;
 }
 
 bool
 command_filter_each_key(struct command_filter *cf, const struct link_address *address, const struct item *item, command_key_fn *fn, void *arg)
 {
-    cf->ready = cf->ready || load(cf, address);
-    const struct command_place *p = cf->ready ? find(cf, &item->argv[0]) : NULL;
-    if (p != NULL && p->first > 0) {
-        visit_fixed(p, item, fn, arg);
-    } else if (!cf->ready || !visit_asked(cf, item, fn, arg)) {
-        snprintf(cf->error, sizeof cf->error, "%s", cf->link.error);
+    if (!cf->ready && !load(cf, address))
         return false;
-    }
+    const struct command_place *p = find(cf, &item->argv[0]);
+    if (p == NULL || p->first <= 0)
+        return connect_once(cf, address) && visit_asked(cf, item, fn, arg);
+    visit_fixed(p, item, fn, arg);
     return true;
 }
 
@@ -154,7 +176,7 @@ command_filter_match(struct command_filter *cf, const struct link_address *addre
 void
 command_filter_close(struct command_filter *cf)
 {
-    if (cf->ready || cf->link.reader != NULL)
+    if (cf->is_linked || cf->link.reader != NULL)
         link_close(&cf->link);
     resp_value_destroy(cf->reply);
     free(cf->place);

@@ -20,13 +20,16 @@ struct command_place; /* where a command's keys are */
 
 struct command_filter {
     struct link link;
-    bool ready;
+    bool is_linked;
+    bool ready; /* it has the table */
     struct command_place *place; /* owned, sorted by name */
     size_t places;
     struct resp_value *reply; /* COMMAND's; the names lie in it */
     char error[LINK_ERROR_MAX];
 };
 
+/* Gives a zeroed filter the server's reply to COMMAND, which it then owns. It connects only for COMMAND GETKEYS then. */
+bool command_filter_take_table(struct command_filter *cf, struct resp_value *reply);
 /* Zeroed is fit for use: it connects when it is first asked. */
 enum command_filter_result command_filter_match(struct command_filter *cf, const struct link_address *address, const struct filter *f,
                                                 const struct item *item);

@@ -61,6 +61,18 @@ def fields_that_expire():
         moving.run(sides[-1], sides[0], "--switch", says="former data are kept")
 
 
+def a_valkey_that_refuses_to_hear_a_version():
+    """Older ones lack REPLCONF version. The way back asks it for the kept file."""
+    with moving.single(moving.peer("VALKEY91")) as old, moving.single() as new:
+        source = old.servers[0]
+        rules = "-replconf", "+replconf|capa", "+replconf|ack", "+replconf|rdb-only"
+        assert source.command("ACL", "SETUSER", "default", *rules) == "OK"
+        assert moving.is_error(source.command("REPLCONF", "version", "9.0.0"))
+        assert source.command("SET", "a", 1) == "OK"
+        moving.run(old, new, "--switch", says="none differs")
+        assert "former data are kept" in moving.run(new, old, "--switch", says="none differs")
+
+
 def vectors_that_redis_does_not_replicate():
     """Its stream lacks a VADD that changes a present element."""
     with moving.single(moving.peer("REDIS88")) as old, moving.single() as new:
@@ -312,6 +324,7 @@ def main():
     for case in (
         redis_and_group,
         fields_that_expire,
+        a_valkey_that_refuses_to_hear_a_version,
         vectors_that_redis_does_not_replicate,
         groups_with_failovers,
         redis_cluster_and_cluster,

@@ -5,6 +5,7 @@ import os
 import signal
 import subprocess
 import sys
+import threading
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
@@ -426,6 +427,19 @@ def a_flush_that_the_tool_has_missed_is_noticed():
             has(new.servers[0], "LLEN", "jobs", value=1)
 
 
+def equal_data_are_no_emptied_source(kind):
+    """Redis packs them far better than kv-stash does."""
+    writes = {"bitmap": ("SETBIT", "a", 200 * 10**6, 1), "list": ("RPUSH", "a", *[1] * 10**5)}
+    with single(REDIS, "--enable-debug-command", "yes") as old, single() as new:
+        source = old.servers[0]
+        assert not moving.is_error(source.command(*writes[kind]))
+        with Tool(old, new) as tool:
+            tool.says("following: ")
+            assert source.command("DEBUG", "CHANGE-REPL-ID") == "OK"
+            tool.says("copying again: ")
+            tool.says("following: ")
+
+
 def the_tool_is_no_replica(program):
     """FAILOVER and WAIT look for one that has acknowledged all writes."""
     with single(program) as old, single() as new, Tool(old, new) as tool:
@@ -505,6 +519,104 @@ def the_last_writes_of_a_lost_source_arrive():
         tool.process.send_signal(signal.SIGCONT)
         tool.says("trying again")
         assert new.servers[0].command("GET", "n") == b"2500"
+
+
+def writes_during_the_copy_outlast_the_source():
+    """The source stops before the tool has applied any write."""
+    with single(REDIS) as old, single() as new:
+        source = old.servers[0]
+
+        def write_and_stop():
+            assert source.command("SET", "late", 1) == "OK"
+            source.stop()
+
+        with moving.Relay(new, b"CLEAR", write_and_stop) as relay, Tool(old, relay) as tool:
+            tool.says("trying again")
+        assert new.servers[0].command("GET", "late") == b"1"
+
+
+def whole_commands_before_a_broken_one_arrive():
+    """The source stops while it sends a value that exceeds the sockets' buffers."""
+    with single(REDIS, "--shutdown-timeout", 0) as old, single() as new, Tool(old, new) as tool:
+        source, target = old.servers[0], new.servers[0]
+        tool.says("following: ")
+        assert source.command("SET", "n", 0) == "OK"
+        has(target, "GET", "n", value=b"0")  # Redis has begun its stream
+        harness.suspend(tool.process.pid)
+        assert source.command("INCR", "n") == 1
+        assert source.command("SET", "large", bytes(64 << 20)) == "OK"
+        source.stop()
+        tool.process.send_signal(signal.SIGCONT)
+        tool.says("trying again")
+        assert target.command("MGET", "n", "large") == [b"1", None]
+
+
+def a_full_source_is_tried_again(request):
+    """It has reached maxclients just when the tool needs a further connection."""
+    with single(REDIS) as old, single() as new, old.servers[0].connect() as c:
+        target = new.servers[0]
+
+        def fill():
+            assert c.command("CONFIG", "SET", "maxclients", 1) == "OK"
+
+        with moving.Relay(old, b"no request", fill) as relay, Tool(relay, new) as tool:
+            tool.says("following: ")
+            if request == "PSYNC":
+                relay.request = b"*1\r\n$7\r\nCOMMAND"
+                assert c.command("CLIENT", "KILL", "TYPE", "normal") > 0
+            else:
+                fill()
+            assert c.pipeline([("SWAPDB", 1, 2), ("SET", "a", 1)]) == ["OK", "OK"]
+            tool.says("trying again")
+            none = b"rejected_connections:0"
+            harness.wait_for("a refusal", lambda: none not in c.command("INFO"))
+            assert c.command("CONFIG", "SET", "maxclients", 100) == "OK"
+            tool.says("resuming")
+            has(target, "GET", "a", value=b"1")
+            assert "copying again" not in tool.output()
+
+
+def a_busy_source_is_tried_again():
+    """A slow script begins just when the tool asks for the keys of a command."""
+    with single(REDIS, "--busy-reply-threshold", 1) as old, single() as new:
+        source = old.servers[0]
+
+        def begin_script():
+            c.send_raw(harness.encode("EVAL", "while true do end", 0))
+            harness.wait_for("BUSY", lambda: moving.is_error(source.command("PING")))
+
+        with source.connect() as c, moving.Relay(old, b"GETKEYS", begin_script) as relay:
+            with Tool(relay, new) as tool:
+                tool.says("following: ")
+                assert source.command("SWAPDB", 1, 2) == "OK"
+                tool.says("trying again")
+                assert source.command("SCRIPT", "KILL") == "OK"
+                assert "refused COMMAND GETKEYS: BUSY" in tool.output()
+                tool.says("resuming")
+
+
+def a_value_from_after_the_pause_is_not_copied():
+    """It has a write that the stream will bring too. The tool stands still as it waits for it."""
+    with single(REDIS) as old, single(REDIS) as new:
+        source, target = old.servers[0], new.servers[0]
+        assert source.command("INCR", "n") == 1
+        with Tool(old, new) as tool:
+            tool.says("following: ")
+        assert target.command("DEL", "n") == 1  # so the pause copies it
+
+        def await_the_copy():
+            relay.request = b"DUMP"
+            relay.acts.append(outlast_the_pause)
+
+        def outlast_the_pause():
+            harness.suspend(tool.process.pid)
+            assert source.command("INCR", "n") == 2
+            threading.Timer(0.3, tool.process.send_signal, [signal.SIGCONT]).start()
+
+        with moving.Relay(old, b"PAUSE\r\n$4\r\n", await_the_copy) as relay:
+            with Tool(relay, new, "--switch") as tool:
+                tool.ends(1, "--max-pause. The source goes on")
+        assert source.command("GET", "n") == b"2" and target.command("GET", "n") is None
 
 
 def consumers_cost_no_questions():
@@ -884,12 +996,20 @@ def main():
         (an_emptied_source_is_noticed, "WIPE"),
         (an_emptied_source_is_noticed, "FLUSHDB"),
         (a_flush_that_the_tool_has_missed_is_noticed,),
+        (equal_data_are_no_emptied_source, "bitmap"),
+        (equal_data_are_no_emptied_source, "list"),
         (the_tool_is_no_replica, None),
         (the_tool_is_no_replica, REDIS),
         (redis_stops_without_waiting_for_the_tool,),
         (wait_does_not_count_the_tool_at_a_shutdown,),
         (a_late_reply_deletes_no_library,),
         (the_last_writes_of_a_lost_source_arrive,),
+        (writes_during_the_copy_outlast_the_source,),
+        (whole_commands_before_a_broken_one_arrive,),
+        (a_full_source_is_tried_again, "PSYNC"),
+        (a_full_source_is_tried_again, "GETKEYS"),
+        (a_busy_source_is_tried_again,),
+        (a_value_from_after_the_pause_is_not_copied,),
         (consumers_cost_no_questions,),
         (a_switch_does_not_wait_for_ever,),
         (a_decided_switch_gets_another_minute,),
