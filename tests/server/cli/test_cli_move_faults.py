@@ -27,15 +27,19 @@ FAULTS_IN_ROUND = 3
 class Scene:
     def __init__(self, old, new, tool):
         self.old, self.new, self.tool = old, new, tool
+        self.killed_at = 0  # the length of the output at the last kill
 
     def kill_tool(self):
         for _ in range(random.randint(1, 3)):
             self.tool.kill()
+            self.killed_at = len(self.tool.output())
             self.tool.start()
             time.sleep(random.random() * 0.5)
 
     def freeze_tool(self):
-        """It wakes up with requests half sent, when another one has taken over."""
+        """It wakes up with requests half sent, when another one has taken over. A tool that has not
+        claimed the target yet would rightly take it over itself."""
+        harness.wait_for("its claim", lambda: self.tool.output().rfind("following: ") >= self.killed_at)
         frozen = self.tool.process
         harness.suspend(frozen.pid)
         self.tool.seen = len(self.tool.output())
