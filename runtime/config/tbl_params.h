@@ -88,7 +88,8 @@ PARAM_NUMBER(OFFLOAD_WORKERS, "offload-workers", NULL, INT(0, 16, "processes"), 
     "have no such processes.")
 PARAM_NUMBER(WORKER_TIMEOUT, "worker-timeout", NULL, INT(100, INT32_MAX, "milliseconds"), "5000",
     OWN, SERVER,
-    "Kill and replace a process that blocks others and makes no progress for this long.")
+    "Kill and replace a process that blocks others and makes no progress for this long. One that a "
+    "signal has stopped while it sends to replicas gets only 100 ms.")
 PARAM_NUMBER(SHUTDOWN_TIMEOUT, "shutdown-timeout", NULL, INT(0, INT32_MAX, "seconds"), "25", 0,
     SERVER, "How long a shutdown waits for a replica to take over, and for replicas to catch up.")
 PARAM_NUMBER(SHUTDOWN_ON_SIGINT, "shutdown-on-sigint", NULL,
