@@ -39,7 +39,8 @@ class Scene:
     def freeze_tool(self):
         """It wakes up with requests half sent, when another one has taken over. A tool that has not
         claimed the target yet would rightly take it over itself."""
-        harness.wait_for("its claim", lambda: self.tool.output().rfind("following: ") >= self.killed_at)
+        said = self.tool.output
+        harness.wait_for("its claim", lambda: said().rfind("following: ") >= self.killed_at)
         frozen = self.tool.process
         harness.suspend(frozen.pid)
         self.tool.seen = len(self.tool.output())
