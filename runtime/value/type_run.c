@@ -84,6 +84,17 @@ type_run_edit(struct type_at *v, unsigned encoding, uint32_t count, size_t at, s
     return true;
 }
 
+bool
+type_run_create(struct type_at *v, unsigned encoding, uint32_t count, const struct buf *run)
+{
+    xassert(!v->entry && run->len <= type_run_limit(v));
+    if (!v->grow(v, encoding, TYPE_RUN_HEAD + run->len))
+        return false;
+    memcpy(shm_entry_value(v->entry), &count, sizeof count); /* a fresh block */
+    memcpy(type_run_bytes(v->entry), run->data, run->len);
+    return true;
+}
+
 const char *
 type_run_check(const struct shm_entry_sh *e, unsigned each)
 {

@@ -44,6 +44,9 @@ size_t type_run_limit(const struct type_at *v);
 bool type_run_edit(struct type_at *v, unsigned encoding, uint32_t count, size_t at, size_t old,
     const struct type_element *e, unsigned n);
 
+/* Makes the entry of a new value from a whole run, without spare room. */
+bool type_run_create(struct type_at *v, unsigned encoding, uint32_t count, const struct buf *run);
+
 /* For the region's check: the run must have whole, canonical elements, `each` for every one
  * counted. Returns what is wrong, or NULL. */
 const char *type_run_check(const struct shm_entry_sh *e, unsigned each);

@@ -94,7 +94,11 @@ type_zset_rank(const struct type_at *z, const struct type_zset_spot *s)
 
 /* ---- a new value -------------------------------------------------------------------------------------- */
 
-enum { SORTS }; /* in struct type_take's state: the order is made at the end */
+/* Uses of struct type_take's state. */
+enum {
+    SORTS,    /* the order is made at the end */
+    GATHERED, /* so many members wait in t->gathered, and there is no entry yet */
+};
 
 bool
 type_zset_build_begin(struct type_take *t)
@@ -128,10 +132,31 @@ type_zset_build_put(struct type_take *t, const struct type_zset_spot *s, double 
     return type_zset_tree_build_put(t, s, score);
 }
 
+/* The members of a small set come in order. They wait until all are there, because the entry would
+ * outgrow a block for almost each of them. False: this one cannot wait, or tx->want. */
+static bool
+gather_member(struct type_take *t, const char *name, size_t len, double score)
+{
+    const struct type_at *z = &t->at;
+    if (z->entry || (int64_t)t->state[GATHERED] >= z->limits.entries ||
+        (int64_t)len > z->limits.value || !type_zset_pack_gather(t, name, len, score))
+        return false;
+    t->state[GATHERED]++;
+    return true;
+}
+
+static bool
+store_gathered(struct type_take *t)
+{
+    const uint32_t count = (uint32_t)t->state[GATHERED];
+    t->state[GATHERED] = 0;
+    return count == 0 || type_run_create(&t->at, TYPE_ZSET_PACK, count, &t->gathered);
+}
+
 static bool
 finish(struct type_take *t)
 {
-    return !t->state[SORTS] || type_zset_tree_build_order(t);
+    return t->state[SORTS] ? type_zset_tree_build_order(t) : store_gathered(t);
 }
 
 /* ---- ranges ------------------------------------------------------------------------------------------- */
@@ -215,13 +240,16 @@ static bool
 take(struct type_take *t, const struct rdb_piece *p)
 {
     struct type_zset_spot s;
-    if (!t->at.entry) {
+    const char *name = rdb_string_bytes(&p->value);
+    if (!t->at.entry && t->state[GATHERED] == 0) {
         type_take_limits(t);
         if (!type_zset_build_begin(t))
             return false;
     }
-    return !type_zset_find(&t->at, rdb_string_bytes(&p->value), p->value.len, &s) &&
-        type_zset_build_put(t, &s, p->score);
+    if (gather_member(t, name, p->value.len, p->score))
+        return true;
+    return t->at.tx->want == SHM_WANT_NOTHING && store_gathered(t) &&
+        !type_zset_find(&t->at, name, p->value.len, &s) && type_zset_build_put(t, &s, p->score);
 }
 
 static const char *

@@ -7,6 +7,7 @@
  * tx->want.
  */
 #include "lib/base/real.h"
+#include "runtime/value/type_build.h"
 #include "runtime/value/type_run.h"
 #include "types/zset/type_zset_parts.h"
 
@@ -180,6 +181,35 @@ type_zset_pack_remove_ranks(struct type_at *z, struct type_zset_ranks ranks)
     struct run r = run_of(z);
     size_t from = pair_at(z, &r, ranks.from), to = pair_at(z, &r, ranks.from + ranks.count);
     return cut(z, from, to, (uint32_t)ranks.count);
+}
+
+/* ---- a new run ---------------------------------------------------------------------------------------- */
+
+bool
+type_zset_pack_gather(struct type_take *t, const char *name, size_t len, double score)
+{
+    const struct type_at *z = &t->at;
+    const struct type_zset_spot s = {.name = name, .len = len};
+    struct type_element pair[2];
+    char text[REAL_CHARS];
+    if (len > TYPE_ELEMENTS_ENTRY_MAX)
+        return false;
+    type_element_of(&pair[0], name, len);
+    score_element(&pair[1], score, text);
+    const size_t size = pair[0].size + pair[1].size;
+    if (t->gathered.len + size > type_run_limit(z))
+        return false;
+    if (!type_build_reserve(t, &t->gathered, size))
+        return false;
+    uint8_t *bytes = (uint8_t *)t->gathered.data;
+    const struct run r = {bytes, t->gathered.len};
+    if (r.used > 0 &&
+        (is_in_front(z, &r, pair_before(&r, r.used), &s, score) ||
+            type_elements_find(z->region, r.bytes, r.used, 0, 2, &pair[0]) < r.used))
+        return false;
+    type_element_write(type_element_write(bytes + r.used, &pair[0]), &pair[1]);
+    t->gathered.len += size;
+    return true;
 }
 
 /* ---- ranges ----------------------------------------------------------------------------------------- */

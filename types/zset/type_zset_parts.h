@@ -28,6 +28,9 @@ size_t type_zset_pack_size_with(
     const struct type_at *z, const struct type_zset_spot *s, double score);
 /* There may be no entry yet. */
 bool type_zset_pack_put(struct type_at *z, const struct type_zset_spot *s, double score);
+/* Appends a member to the run in t->gathered. False: it does not belong at the end, is there
+ * already, or does not fit; or tx->want. */
+bool type_zset_pack_gather(struct type_take *t, const char *name, size_t len, double score);
 bool type_zset_pack_remove(struct type_at *z, const struct type_zset_spot *s);
 uint64_t type_zset_pack_rank(const struct type_at *z, const struct type_zset_spot *s);
 struct type_zset_ranks type_zset_pack_by_score(

@@ -56,6 +56,8 @@ const struct crash_case crash_cases_zset[] = {
     KEYS(ZL, "COPY k n", "k n"),
     KEYS(ZT, "COPY k n", "k n"),
     ONE(ZT, "RESTORE k 0 @dump:k REPLACE"),
+    ONE(ZF, "RESTORE k 0 @dump:k REPLACE"),
+    ONE(ZL, "RESTORE k 0 @dump:k REPLACE"),
     ONE(NULL, "ZADD k @scored:m:0:800 @scored:m:700:100"),
     END,
 };

@@ -7,9 +7,11 @@ loads. Replies, encodings and DUMP must be equal, and this build may not need mo
     test_whole_values.py [ROUNDS]
 """
 import collections
+import math
 import os
 import random
 import shutil
+import struct
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
@@ -300,6 +302,25 @@ def repeated_members(both):
             assert both.same("EXISTS", "twice") == 0
 
 
+def small_sorted_sets(both):
+    """RESTORE gathers members while they come in order and fit an entry. Any may end that."""
+    for _ in range(25 * ROUNDS):
+        names = list(dict.fromkeys(strings(random.choice((1, 2, 10, 127, 128, 129)))))
+        scores = random.choice(((0.0,), (-0.0, 0.0, 1.0), (-1e300, 0.25, math.inf), range(999)))
+        pairs = sorted((random.choice(scores), name) for name in names)
+        at = random.randrange(len(pairs))
+        disturbance = random.choice(("none", "order", "repetition"))
+        if disturbance == "order":
+            pairs.insert(random.randrange(len(pairs)), pairs.pop(at))
+        elif disturbance == "repetition":  # in order, so that only its name tells
+            pairs = sorted([*pairs, (random.choice(scores), pairs[at][1])])
+        body = b"".join(values_dump.string(name) + struct.pack("<d", s) for s, name in pairs)
+        payload = values_dump.payload(b"\x05" + (0x4000 | len(pairs)).to_bytes(2, "big") + body)
+        key = both.made("zset", "RESTORE", ..., 0, payload)
+        assert both.same("ZCARD", key) == (0 if disturbance == "repetition" else len(pairs))
+        both.same("DEL", key)
+
+
 def unions_of_equal_integers(server):
     """The result is an intset up to the limit, however often each member comes."""
     sources = ["equal%d" % i for i in range(20)]
@@ -336,6 +357,7 @@ def main():
             both = Both(ours, theirs)
             harness.case(each_size_of_leaves, both)
             harness.case(repeated_members, both)
+            harness.case(small_sorted_sets, both)
             harness.case(runs_of_one_length, both)
             harness.case(edited_lists, both)
             harness.case(drawn_values, both, server)
