@@ -212,7 +212,8 @@ take(struct type_take *t, const struct rdb_piece *p)
     const char *field = rdb_string_bytes(&p->name), *value = rdb_string_bytes(&p->value);
     if (!t->at.entry) {
         type_take_limits(t);
-        t->state[PRESIZED] = t->count > TYPE_BUILD_MIN && t->at.limits.entries == 0 && p->expires_ms < 0;
+        const bool is_long = (int64_t)p->name.len > t->at.limits.value || (int64_t)p->value.len > t->at.limits.value;
+        t->state[PRESIZED] = t->count > 0 && (t->at.limits.entries == 0 || is_long) && p->expires_ms < 0;
         if (t->state[PRESIZED] && !type_members_build_begin(&t->at, TYPE_HASH_TREE, t->count))
             return false;
     }
