@@ -316,8 +316,7 @@ cmd_vrandmember(struct cmd *c)
 /* ---- VRANGE ---------------------------------------------------------------------------------- */
 
 struct bound {
-    const char *name; /* NULL: the first or the last of all */
-    size_t n;
+    struct string_view name; /* without bytes: the first or the last of all */
     bool included;
 };
 
@@ -378,8 +377,8 @@ take_name(void *arg, const struct string_view *name, const struct string_view *v
     (void)value;
     if (r->was_cut && compare_views(name, &r->found[r->count - 1]) > 0)
         return true;
-    int low = r->from.name ? type_string_compare(name, r->from.name, r->from.n) : 1;
-    int high = r->to.name ? type_string_compare(name, r->to.name, r->to.n) : -1;
+    int low = r->from.name.bytes ? compare_views(name, &r->from.name) : 1;
+    int high = r->to.name.bytes ? compare_views(name, &r->to.name) : -1;
     if (low < 0 || (low == 0 && !r->from.included) || high > 0 || (high == 0 && !r->to.included))
         return true;
     if (r->n == r->room && r->count <= r->room / 2)
@@ -407,7 +406,7 @@ read_bound(const struct cmd *c, int i, char open, struct bound *b)
         return true;
     if (n < 2 || (*text != '[' && *text != '('))
         return false;
-    *b = (struct bound){text + 1, n - 1, *text == '['};
+    *b = (struct bound){{.bytes = text + 1, .len = n - 1}, *text == '['};
     return true;
 }
 
