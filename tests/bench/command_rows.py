@@ -11,6 +11,9 @@ from command_scene import MOST, STRIDE, VALUE, Command, Row, Scene, member
 
 SHAPES = (10, 400), (1000, 8), (50000, 2)  # elements of a key, and keys
 COPIED = 60000  # elements that a turn copies at most
+# A turn that waits for the background deletes so many times more. One list of 50,000 elements is
+# freed in 60 us, and the servers' timers take several times that during the wait.
+LINGERING = 10
 STORED = 16 << 20  # bytes that a turn stores at most
 FAR = 4000000000  # a time that does not come, in seconds
 
@@ -43,8 +46,9 @@ def new_key(text: str, most: int) -> Row:
 
 def whole(kind: str, most: int, lingers: bool) -> list[Row]:
     """The commands for keys of any type."""
+    deleted = most * LINGERING if lingers else most
     return [Row(f"COPY, {kind}", "COPY {k} c{i}", after="DEL c{i}", most=most),
-            Row(f"DEL, {kind}", "DEL c{i}", "COPY {k} c{i}", most=most, lingers=lingers),
+            Row(f"DEL, {kind}", "DEL c{i}", "COPY {k} c{i}", most=deleted, lingers=lingers),
             Row(f"RENAME, {kind}", "RENAME {k} c{i};RENAME c{i} {k}"),
             Row(f"DUMP, {kind}", "DUMP {k}"),
             Row(f"RESTORE, {kind}", "RESTORE c{i} 0 $dump", after="DEL c{i}", most=most),

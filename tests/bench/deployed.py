@@ -159,8 +159,13 @@ def restart(server: harness.Server, keys: int, has_log: str) -> Usage:
     if has_log == "yes":  # so that only the log can have the keys
         pathlib.Path(server.dir, "dump.rdb").unlink(missing_ok=True)
     server.options[server.options.index("--appendonly") + 1] = has_log
-    starts.start(server, ("DBSIZE",), keys)
-    return usage([server])
+    begun = len(server.read_log())
+    starts.begin(server)
+    # Questions would cost kv-stash more than a peer, which seldom answers while it loads.
+    harness.wait_for("the load", lambda: server.ready in server.read_log()[begun:], starts.START_S)
+    used = usage([server])
+    assert server.command("DBSIZE") == keys
+    return used
 
 
 def save(server: harness.Server) -> Usage:
