@@ -34,13 +34,14 @@ class Plan(typing.NamedTuple):
     warm_s: float  # in each turn, before its window
     window_s: float
     idle_s: float
-    rest_s: float  # after a start or a fill
+    rest_s: float  # after a fill
     managed_rest_s: float  # new sentinels ask etcd more often for a minute
     elements: int  # of each type, for FILES
 
 
 FULL = Plan(20, 0.3, 1, 5, 1, 70, 200000)
 SHORT = Plan(8, 0.03, 0.1, 0.3, 0.1, 0, 100000)
+DOZES_AFTER_S = 2.5  # an idle kv-stash has slowed its timers by then
 TASKS = "loading the log", "a save", "loading a snapshot"  # the rows of FILES
 FILLS = "fill,hfill,lfill,sfill,zfill"
 
@@ -124,7 +125,7 @@ def in_turns(everyone: list[Deployment], plan: Plan, trial: Trial, unit: str,
 def measure_idle(everyone: list[Deployment], plan: Plan, trial: Trial) -> list[Row]:
     """It asks the servers nothing between the turns, which would end their doze."""
     promises = {d.name: {"had_log": d.log_state()[0], "waited": d.waits()} for d in everyone}
-    time.sleep(plan.rest_s)
+    time.sleep(DOZES_AFTER_S)
     return in_turns(everyone, plan, trial, "ms a second", lambda d: [
         used.sample(used.at_s, 1e3)._replace(**promises[d.name])
         for used in usage_during(d, plan.idle_s)])
