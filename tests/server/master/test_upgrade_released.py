@@ -13,6 +13,7 @@ import crashes  # noqa: E402
 import harness  # noqa: E402
 import own_sentinels  # noqa: E402
 import released  # noqa: E402
+import replica_pair  # noqa: E402
 import successor  # noqa: E402
 
 MB = 1 << 20
@@ -127,6 +128,28 @@ def upgrade_from(program):
         clients.check()
 
 
+def confirmed_writes_stay(program):
+    """Their replies wait for a replica. In the second upgrade workers have borrowed its link."""
+    server = successor.Upgradable(program=program)
+    server.announced = None
+    with server, harness.Kvstash() as replica:
+        if "does not let processes share" in server.read_log():
+            raise harness.Skip("here connections end with their worker: the log says why")
+        replica_pair.follow(replica, server)
+        server.spread_clients()
+        with harness.settings({"write-quorum": 2}, server):
+            counters = [successor.Counter(server, number) for number in range(3)]
+            for counter in counters:
+                counter.start()
+            for _ in range(2):
+                successor.wait_for_progress(counters)
+                server.upgrade(harness.KVSTASH)
+            successor.wait_for_progress(counters)
+            successor.check(counters, replica)
+        replica_pair.same_data(server, replica)
+        assert replica.read_log().count("bytes; loading them") == 1, "another full sync"
+
+
 def users_stay(program):
     """The region may also hold the users of an earlier life, which must not come back."""
     def log_in(password):
@@ -208,7 +231,8 @@ def a_member_goes_back_and_forth(old):
 
 
 def main():
-    for case in a_member_goes_back_and_forth, failed_upgrade_goes_back, upgrade_from, users_stay:
+    for case in (confirmed_writes_stay, a_member_goes_back_and_forth, failed_upgrade_goes_back,
+                 upgrade_from, users_stay):
         harness.case(case, released.previous())
 
 

@@ -207,6 +207,47 @@ Test(ring, a_record_under_way_when_the_reading_begins_hides_none, .timeout = 600
     fixture_close(&f);
 }
 
+/* A writer stops at each point, and is then killed there. The reader never waits for long, passes
+ * over the hole, and leaves the record of the ticket `until`. */
+Test(ring, reading_before_a_ticket_is_bounded, .timeout = 600)
+{
+    struct fixture f;
+    struct shm_error e;
+    struct shm_ring_reader q;
+    const struct shm_record_sh *rec;
+    unsigned waits = 0, holes = 0;
+    fixture_open(&f, 24);
+    cr_assert(shm_ring_switch(&f.region, 0, SHM_RING_STREAM, true, &e), "%s", e.text);
+    shm_ring_open(&q, &f.region, 1, UINT64_MAX);
+    for (uint64_t n = 1;; n++) {
+        int status;
+        const uint64_t first = q.expected;
+        const pid_t pid = fork();
+        if (pid == 0)
+            write_slowly(&f, n);
+        waitpid(pid, &status, WUNTRACED);
+        if (!WIFSTOPPED(status))
+            break;
+        cr_assert_eq(shm_ring_next_before(&q, first, &rec), SHM_RING_EMPTY);
+        waits += shm_ring_next_before(&q, UINT64_MAX, &rec) == SHM_RING_WAIT;
+        kill(pid, SIGKILL);
+        waitpid(pid, &status, 0);
+        cr_assert(shm_recover_slot(&f.region, 1, 0));
+        const uint64_t until = atomic_load(&f.region.header->ticket);
+        cr_assert(write_one(&f.tx, "a", "next", 4));
+        const enum shm_ring_result got = shm_ring_next_before(&q, until, &rec);
+        if (got == SHM_RING_RECORD)
+            shm_ring_pass(&q);
+        holes += got == SHM_RING_EMPTY && until > first;
+        cr_assert(shm_ring_next_before(&q, until, &rec) == SHM_RING_EMPTY && q.expected == until);
+        cr_assert(shm_ring_next_before(&q, until + 1, &rec) == SHM_RING_RECORD && rec->ticket == until);
+        shm_ring_pass(&q);
+        cr_assert(shm_ring_release(&q, q.cursor, q.spilled));
+    }
+    cr_assert(waits > 0 && holes > 0, "%u waits, %u holes", waits, holes);
+    fixture_close(&f);
+}
+
 /* ---- order under load: writers that die, a reader that is late ---- */
 
 #define WRITERS 2 /* slots 1 and 2 */

@@ -127,6 +127,31 @@ Test(stream, goes_on_anywhere_after_a_reset)
     fixture_close(&f);
 }
 
+/* A writer that must not wait gets all spans before it appends, and never those of kept bytes. */
+Test(stream, reserves_only_spans_that_are_free)
+{
+    struct fixture f;
+    struct shm_stream s;
+    struct shm_stream_sh *sh = shared();
+    struct rand random = {{9, 10}};
+    fixture_open(&f, 2);
+    shm_stream_take_over(&s, &f.region, sh, 0);
+    cr_assert(shm_stream_reserve(&s, 0) && shm_stream_memory(sh) == 0);
+    size_t n = SHM_SPAN_BYTES; /* the second piece begins exactly with a span */
+    for (; shm_stream_reserve(&s, n); n = 1 + rand_below(&random, PIECE_MAX)) {
+        const uint64_t free_spans = shm_span_count_free(&f.region);
+        cr_assert(shm_stream_reserve(&s, n) && append(&s, n));
+        cr_assert_eq(shm_span_count_free(&f.region), free_spans);
+        check_spans(&f.region, sh);
+    }
+    cr_assert(atomic_load(&sh->first) == 0 && s.at > PIECE_MAX);
+    check(&f.region, sh);
+    cr_assert(append(&s, n), "the owner goes on with the spans of a reservation that has failed");
+    check(&f.region, sh);
+    check_spans(&f.region, sh);
+    fixture_close(&f);
+}
+
 #define LAP ((uint64_t)SHM_STREAM_SPANS * SHM_SPAN_BYTES)
 #define LAPS 4u
 
@@ -208,6 +233,39 @@ Test(stream, a_writers_death_loses_nothing_that_counted)
         check(&f.region, sh);
     }
     cr_assert_gt(deaths, 20);
+    fixture_close(&f);
+}
+
+/* The next writer finds the spans that the dead one has reserved, or they are free again. */
+Test(stream, goes_on_after_a_death_in_a_reservation)
+{
+    struct fixture f;
+    struct shm_stream_sh *sh = shared();
+    struct shm_stream s;
+    int status = 0;
+    uint64_t point = 1;
+    fixture_open(&f, 24);
+    shm_stream_take_over(&s, &f.region, sh, 0);
+    for (; point == 1 || WIFSIGNALED(status); point++) {
+        const pid_t pid = fork();
+        if (pid == 0) {
+            struct shm_tx tx;
+            if (!shm_tx_open(&tx, &f.region, 1))
+                _exit(3);
+            s.slot = 1;
+            shm_crash_arm(point);
+            _exit(shm_stream_reserve(&s, 2 * SHM_SPAN_BYTES) ? 0 : 2);
+        }
+        cr_assert_eq(waitpid(pid, &status, 0), pid);
+        cr_assert(shm_recover_slot(&f.region, 1, 0));
+        shm_stream_take_over(&s, &f.region, sh, 0);
+        check_spans(&f.region, sh);
+        cr_assert(append(&s, 40000));
+        check(&f.region, sh);
+        check_spans(&f.region, sh);
+    }
+    cr_assert(WEXITSTATUS(status) == 0 && point > 4);
+    fixture_check(&f);
     fixture_close(&f);
 }
 
