@@ -17,6 +17,7 @@ PAUSE_S, PAUSE_MOST_S = 0.015, 1
 END = b"end-of-batch"  # no command: in each state of the server, the error repeats this name
 LEDGER_DB = 3  # no drawn command reaches it; a cluster has only database 0
 COUNT = "redis.pcall('SELECT', %d) return redis.call('INCR', KEYS[1])" % LEDGER_DB
+WAIT = harness.encode("WAIT", 1, 20)  # short, because many moments take the replica away
 NOT_NOW = ("OOM ", "LOADING ", "MISCONF ", "BUSY ")  # the increment has not run
 ELSEWHERE = ("MOVED ", "READONLY ", "CLUSTERDOWN ", "UNBLOCKED ")
 
@@ -50,7 +51,8 @@ class Client(threading.Thread):
     def _send(self, c):
         self.batch = self.load.batch()
         self.most += 1
-        c.send_raw(encode([*self.batch, [END]]) + harness.encode("EVAL", COUNT, 1, self.key))
+        wait = WAIT if self.load.plan.waits else b""
+        c.send_raw(encode([*self.batch, [END]]) + harness.encode("EVAL", COUNT, 1, self.key) + wait)
         replies = 0
         while END not in c.read_raw():
             replies += 1
@@ -58,7 +60,10 @@ class Client(threading.Thread):
             "%d replies to %d commands" % (replies, len(self.batch))
         self.clients.batches += 1
         self.clients.commands += len(self.batch)
-        return self._confirm(c.read())
+        is_primary = self._confirm(c.read())
+        if wait:
+            c.read()
+        return is_primary
 
     def _serve(self):
         with self.clients.shape.primary.connect(timeout=STALL_S) as c:

@@ -89,6 +89,8 @@ class Plan:
         # With any limit, RENAME must keep the databases' accounts. No seed reaches this one.
         if seed % 3 == 0 and "database-limit" not in self.limits:
             self.settings["database-limit"] = "0 1gb noeviction"
+        # Clients wait for the replica, so workers feed the stream and use its link.
+        self.waits = self.shape == "pair" and chance() < 0.5
         if self.shape == "cluster":  # it has one database, and its indexes span the nodes
             self.indexes, self.begins_released = [], False
             for name in "change-stream", "database-ttl", "database-limit":
