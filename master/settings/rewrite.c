@@ -140,6 +140,14 @@ edit_text(struct buf *text, const char *path, bool redis, bool all)
 
 /* ---- the file ---------------------------------------------------------------------------------------------------------------- */
 
+/* Only root may give a file away; another user may only choose one of its own groups. The systemd units allow fchownat, but not fchown. */
+static void
+copy_owner(int fd, const struct stat *replaced)
+{
+    if (fchownat(fd, "", replaced->st_uid, replaced->st_gid, AT_EMPTY_PATH) != 0)
+        (void)!fchownat(fd, "", (uid_t)-1, replaced->st_gid, AT_EMPTY_PATH);
+}
+
 int
 rewrite_replace(const char *path, const struct buf *text)
 {
@@ -150,7 +158,10 @@ rewrite_replace(const char *path, const struct buf *text)
     int fd = file_mode_create(AT_FDCWD, aside, O_WRONLY | O_TRUNC | O_NOFOLLOW, file_mode_after(AT_FDCWD, path));
     if (fd < 0)
         return errno;
-    bool ok = (is_new || file_mode_copy(fd, st.st_mode)) && fd_write_all(fd, buf_head(text), buf_pending(text)) && fsync(fd) == 0;
+    bool ok = is_new || file_mode_copy(fd, st.st_mode);
+    if (ok && !is_new)
+        copy_owner(fd, &st);
+    ok = ok && fd_write_all(fd, buf_head(text), buf_pending(text)) && fsync(fd) == 0;
     int error = ok ? 0 : errno;
     close(fd);
     if (ok && (rename(aside, path) != 0 || !fd_sync_parent(path)))

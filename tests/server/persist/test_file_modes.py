@@ -156,6 +156,30 @@ def a_stricter_mode_stays():
         server.end()
 
 
+def rewritten_files_keep_their_owner():
+    """Their owner could not read them otherwise. Only root can show that."""
+    server = Member("kvstash", "aclfile users.acl")
+    conf, users = (pathlib.Path(server.dir, name) for name in ("server.conf", "users.acl"))
+    users.write_text("user default on >first ~* &* +@all\n", "ascii")
+    try:
+        server.password = "first"
+        server.start()
+        with server.connect() as c:
+            assert c.command("AUTH", "first") == "OK"
+            assert c.command("CONFIG", "SET", "requirepass", "second") == "OK"
+            for words, paths in (("CONFIG", "REWRITE"), [conf, users]), (("ACL", "SAVE"), [users]):
+                for path in paths:
+                    os.chown(path, 1234, 4321)
+                before = [path.stat() for path in paths]
+                assert c.command(*words) == "OK"
+                for path, old in zip(paths, before):
+                    new = path.stat()
+                    assert new.st_ino != old.st_ino, "%s was not rewritten" % path
+                    assert (new.st_uid, new.st_gid) == (1234, 4321), (words, path)
+    finally:
+        server.end()
+
+
 def the_tools(folder):
     with harness.Kvstash() as server:
         assert server.command("SET", "k", "v") == "OK"
@@ -212,6 +236,8 @@ def main():
     os.umask(0)
     harness.case(a_server_and_its_replica)
     harness.case(a_stricter_mode_stays)
+    if os.geteuid() == 0:
+        harness.case(rewritten_files_keep_their_owner)
     harness.case(the_default_log_is_as_strict_as_the_snapshot)
     with tempfile.TemporaryDirectory(prefix="kvstash-test-") as folder:
         harness.case(the_tools, folder)
