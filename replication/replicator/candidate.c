@@ -264,10 +264,10 @@ explain(const struct candidate *c, char why[CANDIDATE_WHY])
             c->ask[c->elector.vote.best_member].link.to.host,
             c->ask[c->elector.vote.best_member].link.to.port, reason);
         break;
-    case CANDIDACY_NO_PRIMARY:
+    case CANDIDACY_NO_PRIMARY: /* an order would only compete with the failover that is due */
         snprintf(why, CANDIDATE_WHY,
-            "the group has no primary: start the last primary, or send REPLICAOF NO ONE to a "
-            "running server");
+            "the group has no primary: if no failover follows, start the last primary%s",
+            down_after_ms(&c->r->engine) ? "" : ", or send REPLICAOF NO ONE to a running server");
         break;
     }
 }

@@ -209,6 +209,8 @@ def the_primary_dies_without_an_etcd():
         write(others[0], "k", 2)
         assert [p.log().count(alarm) for p in others] == before
         assert any("electing a new primary themselves" in p.log() for p in others)
+        assert any("if no failover follows" in p.log() for p in others)
+        assert not any("REPLICAOF NO ONE" in p.log() for p in others), "nobody had to act"
 
 
 def a_new_password():
