@@ -13,6 +13,9 @@
 #include "lib/topology/election.h"
 #include "lib/topology/votes_state.h"
 
+/* A higher token in a file or a message is garbage: the next elections would exhaust the range. */
+#define DATA_TOKEN_MOST (UINT64_MAX >> 2)
+
 /* The server has loaded a full sync or its files. complete: they have all that it has
  * acknowledged. */
 void data_token_set(const struct votes_store *s, uint64_t token, bool complete);

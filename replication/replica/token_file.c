@@ -95,7 +95,8 @@ parse(struct token_file *f, const char *text)
     more = strstr(text, "\nleases ");
     if (more)
         sscanf(more, "\nleases %9" SCNu32, &f->memory.leases_ms);
-    return true;
+    return f->promised <= DATA_TOKEN_MOST && f->data <= DATA_TOKEN_MOST &&
+        f->last_primary_token <= DATA_TOKEN_MOST && f->list.version.token <= DATA_TOKEN_MOST;
 }
 
 static bool

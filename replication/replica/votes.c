@@ -161,7 +161,9 @@ votes_load_position(const struct control_sh *c, const char *text, size_t len)
     if (len >= sizeof line)
         return;
     memcpy(line, text, len);
-    if (sscanf(line, "%16" SCNx64 " %16" SCNx64 " %16" SCNx64, &p.group, &p.token, &p.offset) == 3)
+    if (sscanf(line, "%16" SCNx64 " %16" SCNx64 " %16" SCNx64, &p.group, &p.token, &p.offset) ==
+            3 &&
+        p.token <= DATA_TOKEN_MOST)
         votes_shared(c)->loaded = p;
 }
 
@@ -458,7 +460,8 @@ number_in_ping(const struct resp_request *q, const char *prefix)
 uint64_t
 votes_mark(const struct resp_request *q)
 {
-    return number_in_ping(q, VOTES_MARK);
+    const uint64_t token = number_in_ping(q, VOTES_MARK);
+    return token <= DATA_TOKEN_MOST ? token : 0;
 }
 
 uint64_t

@@ -8,6 +8,7 @@
 #include "replication/replica/managed.h"
 #include "replication/replicator/token_store.h"
 #include "lib/topology/ancestry.h"
+#include "lib/topology/data_token.h"
 #include "lib/topology/elector.h"
 #include "lib/base/xassert.h"
 
@@ -32,7 +33,7 @@ primary_check_read(struct primary_check *t, const struct replicator *r, const ch
     int list_at = 0, skip = 0;
     if (sscanf(line, "+OK %lu %lu %40s %lu %lu %d %*d %n", &token, &end, id, &second, &db,
             &t->answers, &list_at) != 6 ||
-        list_at == 0)
+        list_at == 0 || token > DATA_TOKEN_MOST)
         return false;
     sscanf(line + list_at, "ancestry=%lx %n", &ancestry, &skip);
     member_list_read(&t->list, line + list_at + skip);

@@ -1,5 +1,6 @@
 /* test_votes.c - what members of a group say to each other, and what they keep on the disk. */
 #include <criterion/criterion.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,7 +25,9 @@ mark_in(const char *name, const char *text)
 Test(votes, a_mark_is_a_ping_with_a_token)
 {
     cr_expect_eq(mark_in("PING", "kvstash:18"), 18);
-    cr_expect_eq(mark_in("ping", "kvstash:18446744073709551615"), UINT64_MAX);
+    cr_expect_eq(mark_in("ping", "kvstash:4611686018427387903"), DATA_TOKEN_MOST);
+    cr_expect_eq(mark_in("PING", "kvstash:4611686018427387904"), 0);
+    cr_expect_eq(mark_in("PING", "kvstash:18446744073709551615"), 0);
     cr_expect_eq(mark_in("PING", "kvstash:"), 0);
     cr_expect_eq(mark_in("PING", "hello"), 0);
     cr_expect_eq(mark_in("PING", "kvstash:1234567890123456789012345"), 0);
@@ -111,6 +114,23 @@ Test(votes, answers_are_those_of_0_10_0)
     cr_expect_not(votes_read(strstr(answer, "granted="), &a), "an answer of 0.5.0 lacks facts");
 }
 
+Test(votes, a_file_with_an_impossible_token_is_refused)
+{
+    static const char *const files[] = {"promised -1\n", "promised 18446744073709551615\n",
+        "promised 1\ndata 18446744073709551615 0\n", "promised 1\nled 18446744073709551615\n",
+        "promised 1\nlist 18446744073709551615 0 1 a:1 b:1 c:1\n"};
+    char dir[] = "/tmp/kvstash-test-XXXXXX", path[64];
+    struct token_file f;
+    cr_assert(mkdtemp(dir));
+    snprintf(path, sizeof path, "%s/kvstash.token", dir);
+    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+        FILE *file = fopen(path, "w");
+        cr_assert(file && fputs(files[i], file) >= 0 && fclose(file) == 0);
+        cr_expect(!token_file_read(&f, dir) && errno == EINVAL, "%s", files[i]);
+    }
+    cr_assert(unlink(path) == 0 && rmdir(dir) == 0);
+}
+
 Test(votes, files_of_released_programs_are_read)
 {
     char dir[] = "/tmp/kvstash-test-XXXXXX", path[64];
@@ -183,11 +203,11 @@ Test(votes, a_promise_outlives_its_server)
         cr_expect(f.data == 17 && f.from == UINT64_MAX &&
             f.last_primary_token == said.last_primary_token);
     }
-    struct token_file full = {.promised = UINT64_MAX,
+    struct token_file full = {.promised = DATA_TOKEN_MOST,
         .managed = true,
-        .data = UINT64_MAX,
+        .data = DATA_TOKEN_MOST,
         .from = UINT64_MAX,
-        .last_primary_token = UINT64_MAX};
+        .last_primary_token = DATA_TOKEN_MOST};
     memset(full.group, 'g', sizeof full.group - 1);
     memset(full.memory.etcd, 'e', sizeof full.memory.etcd - 1);
     memset(full.memory.etcd_at, 's', sizeof full.memory.etcd_at - 1);
@@ -200,8 +220,9 @@ Test(votes, a_promise_outlives_its_server)
     memset(full.end.id, 'a', sizeof full.end.id - 1);
     cr_assert(token_file_write(&full, dir) && token_file_read(&f, dir));
     cr_expect(token_memory_is_same(&f.memory, &full.memory), "the longest texts are kept whole");
-    cr_expect(f.promised == UINT64_MAX && f.data == UINT64_MAX && f.from == UINT64_MAX);
-    cr_expect(f.last_primary_token == UINT64_MAX && f.managed && f.end.has_db && f.end.db == 65535);
+    cr_expect(f.promised == DATA_TOKEN_MOST && f.data == DATA_TOKEN_MOST && f.from == UINT64_MAX);
+    cr_expect(f.last_primary_token == DATA_TOKEN_MOST && f.managed);
+    cr_expect(f.end.has_db && f.end.db == 65535);
     full.promised = 100;
     cr_assert(
         token_file_write(&full, dir) && token_file_restore(dir, 7, 9) && token_file_read(&f, dir));
