@@ -11,14 +11,13 @@
 #include "lib/base/log/log.h"
 #include "replication/cluster/cluster.h"
 #include "replication/replicator/pubsub_link.h"
+#include "runtime/call/publish_share.h"
 #include "runtime/config/config.h"
 #include "runtime/pubsub/publish.h"
 #include "runtime/server/mail.h"
 #include "shm/shm_mail.h"
 
 #define LETTER_KEPT 65536u
-#define OVERSHOOT_FACTOR 8u
-#define HEAD_MAX 96u /* bytes of a request around the channel and the text */
 
 /* Another node. */
 struct node {
@@ -31,12 +30,8 @@ struct node {
 struct broadcast {
     struct replicator *r;
     struct publish_sh *sh;
-    struct message *first, *last; /* some node lacks the first one */
-    size_t bytes;                 /* memory of all queued messages */
-    uint64_t added_bytes;         /* and of all that were ever queued */
-    uint64_t added_plain_bytes;   /* the same without those of SPUBLISH */
-    struct message *swept;        /* free_sent_sharded goes on after it; NULL: at `first` */
-    bool open;                    /* the mailbox is open */
+    struct pubsub_queue queue; /* some node lacks its first message */
+    bool open;                 /* the mailbox is open */
     struct node *nodes;
     uint64_t map; /* number of the cluster map that `nodes` comes from */
     bool tls;     /* the links use TLS */
@@ -134,55 +129,18 @@ update_nodes(struct broadcast *b)
 
 /* ---- messages -------------------------------------------------------------------------------- */
 
-/* NULL: no private memory. */
-static struct message *
-make_message(const struct mail_published *head, const char *channel, size_t len)
-{
-    const char *text = channel + head->channel_len;
-    const char *command = head->kind == CHANNELS_SHARD ? "SPUBLISH" : "PUBLISH";
-    struct message *m = malloc(sizeof *m + HEAD_MAX + head->channel_len + len);
-    if (!m)
-        return NULL;
-    *m = (struct message){.came_ns = clock_ns(), .kind = head->kind};
-    char *to = m->bytes;
-    to += snprintf(to, HEAD_MAX, "*4\r\n$7\r\nKVSTASH\r\n$%zu\r\n%s\r\n$%" PRIu32 "\r\n",
-        strlen(command), command, head->channel_len);
-    to = (char *)mempcpy(to, channel, head->channel_len);
-    to += snprintf(to, HEAD_MAX, "\r\n$%zu\r\n", len);
-    to = (char *)mempcpy(to, text, len);
-    to = (char *)mempcpy(to, "\r\n", 2);
-    m->len = (size_t)(to - m->bytes);
-    return m;
-}
-
-/* Includes the overhead, which is larger than most messages. */
-static size_t
-memory_of(const struct message *m)
-{
-    return sizeof *m + HEAD_MAX + m->len;
-}
-
 static void
 add(struct broadcast *b, const char *bytes, size_t len)
 {
     struct mail_published head;
     memcpy(&head, bytes, sizeof head);
-    struct message *m = make_message(
-        &head, bytes + sizeof head, len - sizeof head - head.channel_len);
+    const char *channel = bytes + sizeof head;
+    const struct message *m = pubsub_queue_add(&b->queue, head.kind, channel, head.channel_len,
+        channel + head.channel_len, len - sizeof head - head.channel_len);
     if (!m) {
         atomic_fetch_add(&b->sh->dropped, 1);
         return;
     }
-    if (b->last)
-        b->last->next = m;
-    else
-        b->first = m;
-    b->last = m;
-    b->bytes += memory_of(m);
-    m->offset = b->added_bytes;
-    b->added_bytes += memory_of(m);
-    m->plain_offset = b->added_plain_bytes;
-    b->added_plain_bytes += m->kind == CHANNELS_PLAIN ? memory_of(m) : 0;
     for (struct node *n = b->nodes; n; n = n->next)
         pubsub_link_add(n->link, m);
 }
@@ -193,24 +151,13 @@ is_lacking(const struct node *n, const struct message *m)
     return pubsub_link_first(n->link) == m;
 }
 
-static struct message **
-next_of(struct broadcast *b, struct message *m)
+/* Does the node still need messages of SPUBLISH? One that has just left the shard may be in the
+ * middle of one. */
+static bool
+needs_sharded(const struct node *n)
 {
-    return m ? &m->next : &b->first;
-}
-
-/* `before` is NULL for the first message. */
-static void
-remove_after(struct broadcast *b, struct message *before)
-{
-    struct message *m = *next_of(b, before);
-    *next_of(b, before) = m->next;
-    if (b->last == m)
-        b->last = before;
-    if (b->swept == m)
-        b->swept = before;
-    b->bytes -= memory_of(m);
-    free(m);
+    const struct message *m = pubsub_link_first(n->link);
+    return m && (pubsub_link_node(n->link)->same_group || m->kind == CHANNELS_SHARD);
 }
 
 /* Frees the messages of SPUBLISH that this shard's nodes have got, so that a slow node of another
@@ -218,34 +165,27 @@ remove_after(struct broadcast *b, struct message *before)
 static void
 free_sent_sharded(struct broadcast *b)
 {
-    uint64_t end = b->added_bytes;
-    for (const struct node *n = b->nodes; n; n = n->next) {
-        const struct message *m = pubsub_link_first(n->link);
-        /* A node that has just left the shard may be in the middle of such a message. */
-        if (m && (pubsub_link_node(n->link)->same_group || m->kind == CHANNELS_SHARD))
-            end = MIN(end, m->offset);
-    }
-    for (struct message *m; (m = *next_of(b, b->swept)) != NULL && m->offset < end;)
-        if (m->kind == CHANNELS_SHARD)
-            remove_after(b, b->swept);
-        else
-            b->swept = m;
+    uint64_t end = b->queue.added_bytes;
+    for (const struct node *n = b->nodes; n; n = n->next)
+        if (needs_sharded(n))
+            end = MIN(end, pubsub_link_first(n->link)->offset);
+    pubsub_queue_free_sharded(&b->queue, end);
 }
 
 /* Frees the messages that have been sent to all nodes. */
 static void
 free_sent(struct broadcast *b)
 {
-    while (b->first) {
+    while (b->queue.first) {
         const struct node *n = b->nodes;
-        while (n && !is_lacking(n, b->first))
+        while (n && !is_lacking(n, b->queue.first))
             n = n->next;
         if (n)
             break;
-        remove_after(b, NULL);
+        pubsub_queue_free_first(&b->queue);
     }
     free_sent_sharded(b);
-    atomic_store_explicit(&b->sh->waits, b->bytes, memory_order_relaxed);
+    atomic_store_explicit(&b->sh->waits, b->queue.bytes, memory_order_relaxed);
 }
 
 static void
@@ -275,8 +215,8 @@ bytes_allowed(const struct broadcast *b)
 {
     const uint64_t limit = publish_queue_limit(&b->r->engine);
     for (const struct node *n = b->nodes; n; n = n->next)
-        if (is_lacking(n, b->first) && is_awaited(n))
-            return MIN(limit, UINT64_MAX / OVERSHOOT_FACTOR) * OVERSHOOT_FACTOR;
+        if (is_lacking(n, b->queue.first) && is_awaited(n))
+            return MIN(limit, UINT64_MAX / PUBLISH_SHARE_OVERSHOOT) * PUBLISH_SHARE_OVERSHOOT;
     return limit;
 }
 
@@ -284,11 +224,9 @@ bytes_allowed(const struct broadcast *b)
 static bool
 is_too_much(const struct broadcast *b)
 {
-    if (!b->first)
-        return false;
-    const uint64_t ends = memory_of(b->first) + memory_of(b->last);
-    return (b->bytes > ends && b->bytes - ends > bytes_allowed(b)) ||
-        clock_ns() - b->first->came_ns > pubsub_link_limit_ns(b->r);
+    return b->queue.first &&
+        (pubsub_queue_inner_bytes(&b->queue) > bytes_allowed(b) ||
+            clock_ns() - b->queue.first->came_ns > pubsub_link_limit_ns(b->r));
 }
 
 static void
@@ -297,7 +235,7 @@ drop_old(struct broadcast *b)
     free_sent(b);
     while (is_too_much(b)) {
         for (struct node *n = b->nodes; n; n = n->next)
-            if (is_lacking(n, b->first))
+            if (is_lacking(n, b->queue.first))
                 miss(b, n);
         free_sent(b);
     }
@@ -321,11 +259,7 @@ static uint64_t
 backlog_of(const struct broadcast *b, const struct node *n)
 {
     const struct message *m = pubsub_link_first(n->link);
-    if (!m || !is_awaited(n))
-        return 0;
-    if (pubsub_link_node(n->link)->same_group || m->kind == CHANNELS_SHARD)
-        return b->added_bytes - m->offset - memory_of(m);
-    return b->added_plain_bytes - m->plain_offset - memory_of(m);
+    return m && is_awaited(n) ? pubsub_queue_bytes_after(&b->queue, m, needs_sharded(n)) : 0;
 }
 
 /* `posted` is the workers' sum from before this process last took its mail. */
@@ -418,8 +352,8 @@ broadcast_close(struct broadcast *b)
     broadcast_turn(b);
     release_nodes(b);
     sweep_nodes(b);
-    while (b->first)
-        remove_after(b, NULL);
+    while (b->queue.first)
+        pubsub_queue_free_first(&b->queue);
     buf_destroy(&b->letter);
     free(b);
 }

@@ -2,13 +2,14 @@
  * cluster.
  *
  * Workers put each message into the replicator's mailbox, in commit order (pubsub/publish.h). One
- * queue holds a single copy of it until it has been sent to all nodes. Each node has its own link
- * (pubsub_link.h) and its own position in the queue.
+ * queue (pubsub_queue.h) holds a single copy of it until it has been sent to all nodes. Each node has
+ * its own link (pubsub_link.h) and its own position in the queue.
  *
  * So a slow node needs no buffer of its own. While a node that still reads is far behind, the
- * clients that publish much wait (publish_must_wait). The replicator drops messages that are older than
- * cluster-node-timeout, and the oldest ones when the queue exceeds publish_queue_limit, or eight
- * times that while their node still reads. CLUSTER INFO counts the messages that nodes miss in this way, and the log names the nodes.
+ * clients that publish much wait (publish_must_wait). The replicator drops messages that are older
+ * than cluster-node-timeout, and the oldest ones when the queue exceeds publish_queue_limit, or
+ * PUBLISH_SHARE_OVERSHOOT times that while their node still reads. CLUSTER INFO counts the messages
+ * that nodes miss in this way, and the log names the nodes.
  *
  * Process: replicator. Locks: none held between calls. Crash: unsent messages in the queue are
  * lost; the next replicator continues with the mailbox. Fails: without private memory a message is

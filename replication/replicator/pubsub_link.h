@@ -8,7 +8,7 @@
  *     the link breaks    messages sent but not yet read are lost; the rest waits for the next link
  *     the node hangs     TCP buffers as many messages as it can; the rest waits
  *
- * Waiting messages belong to broadcast.h, which eventually drops them.
+ * Waiting messages lie in pubsub_queue.h, and broadcast.h eventually drops them.
  *
  * Process: replicator. Locks: none. Crash: the next replicator opens a new link, and KVSTASH NODE
  * keeps the messages in order. Fails: logged, and retried after a growing pause, which stays short
@@ -18,19 +18,8 @@
 #define KVSTASH_REPLICATOR_PUBSUB_LINK_H
 
 #include "replication/cluster/cluster_map.h"
+#include "replication/replicator/pubsub_queue.h"
 #include "replication/replicator/replicator.h"
-#include "runtime/pubsub/channels.h"
-
-/* A Pub/Sub message, encoded as the request that forwards it. */
-struct message {
-    struct message *next;
-    int64_t came_ns;
-    uint64_t offset;       /* the memory of all earlier messages, in bytes */
-    uint64_t plain_offset; /* the same without those of SPUBLISH */
-    enum channels_kind kind;
-    size_t len;
-    char bytes[];
-};
 
 /* The other node, from the cluster map. The strings are padded with zeros. */
 struct node_address {

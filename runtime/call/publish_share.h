@@ -6,8 +6,8 @@
  * a node misses nothing at once if it stops reading for a moment.
  *
  * A client with next to nothing in the queue goes on, because scripts and large requests can overfill
- * it for many seconds. But at seven times the limit all wait: many such clients make a burst too, and
- * at eight times the node misses messages (replicator/broadcast.h).
+ * it for many seconds. But many such clients make a burst too, so all wait once only the size of one
+ * limit is left of PUBLISH_SHARE_OVERSHOOT.
  *
  * Pure code; pubsub/publish.h supplies the numbers. All amounts are bytes.
  */
@@ -16,6 +16,9 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+
+/* A node that still reads misses messages at this many times the limit (replicator/broadcast.h). */
+#define PUBLISH_SHARE_OVERSHOOT 8u
 
 /* The backlog is posted - settled. Both sums may wrap around. */
 struct publish_queue {
@@ -51,7 +54,7 @@ publish_share_is_spent(const struct publish_share *s, struct publish_queue q)
     const int64_t backlog = (int64_t)(q.posted - q.settled);
     if (backlog <= (int64_t)(q.limit / 2))
         return false;
-    if ((uint64_t)backlog / 7 > q.limit)
+    if ((uint64_t)backlog / (PUBLISH_SHARE_OVERSHOOT - 1) > q.limit)
         return true;
     const uint64_t own = publish_share_left(*s, q).bytes;
     return own > q.limit / 512 && (uint64_t)backlog + 4 * own > q.limit / 8 * 7;

@@ -88,7 +88,7 @@ Test(publish_share, a_new_connection_for_each_message_does_not_overflow_the_queu
     struct publish_queue q = {.limit = LIMIT};
     for (int i = 0; i < 1600; i++)
         try_publish(&(struct publish_share){0}, &q, 500000);
-    cr_assert_lt(q.posted, 8 * LIMIT);
+    cr_assert_lt(q.posted, PUBLISH_SHARE_OVERSHOOT * LIMIT);
 }
 
 Test(publish_share, an_earlier_flood_does_not_count)
