@@ -186,6 +186,7 @@ free_sent(struct broadcast *b)
     }
     free_sent_sharded(b);
     atomic_store_explicit(&b->sh->waits, b->queue.bytes, memory_order_relaxed);
+    atomic_store_explicit(&b->sh->queued, b->queue.count, memory_order_relaxed);
 }
 
 static void
@@ -328,6 +329,18 @@ take_mail(struct broadcast *b)
     return some;
 }
 
+/* An upgrade in place kills the replicator too. */
+static void
+count_lost_queue(struct broadcast *b)
+{
+    const uint64_t lost = atomic_exchange(&b->sh->queued, 0);
+    atomic_fetch_add(&b->sh->dropped, lost);
+    if (lost > 0)
+        log_warning("dropped %" PRIu64 " Pub/Sub messages for other nodes: they were still queued "
+                    "when the last replicator ended",
+            lost);
+}
+
 /* ---- public functions ------------------------------------------------------------------------ */
 
 struct broadcast *
@@ -340,6 +353,7 @@ broadcast_open(struct replicator *r)
     buf_init(&b->letter);
     atomic_store(&b->sh->links, 0);
     atomic_store(&b->sh->waits, 0);
+    count_lost_queue(b);
     open_box(b);
     return b;
 }

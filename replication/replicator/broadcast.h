@@ -12,8 +12,8 @@
  * that nodes miss in this way, and the log names the nodes.
  *
  * Process: replicator. Locks: none held between calls. Crash: unsent messages in the queue are
- * lost; the next replicator continues with the mailbox. Fails: without private memory a message is
- * dropped and counted.
+ * lost; the next replicator counts them, and continues with the mailbox. Fails: without private
+ * memory a message is dropped and counted.
  */
 #ifndef KVSTASH_REPLICATOR_BROADCAST_H
 #define KVSTASH_REPLICATOR_BROADCAST_H

@@ -53,6 +53,7 @@ remove_after(struct pubsub_queue *q, struct message *before)
         q->last = before;
     if (q->swept == m)
         q->swept = before;
+    q->count--;
     q->bytes -= memory_of(m);
     free(m);
 }
@@ -66,6 +67,7 @@ pubsub_queue_add(struct pubsub_queue *q, enum channels_kind kind, const char *ch
         return NULL;
     *next_of(q, q->last) = m;
     q->last = m;
+    q->count++;
     q->bytes += memory_of(m);
     m->offset = q->added_bytes;
     q->added_bytes += memory_of(m);

@@ -27,8 +27,9 @@ struct message {
 /* Starts as zeros. Only the functions below change it. */
 struct pubsub_queue {
     struct message *first, *last;
-    size_t bytes;               /* memory of all queued messages */
-    uint64_t added_bytes;       /* and of all that were ever queued */
+    size_t count;               /* of the queued messages */
+    size_t bytes;               /* their memory */
+    uint64_t added_bytes;       /* that of all that were ever queued */
     uint64_t added_plain_bytes; /* the same without those of SPUBLISH */
     struct message *swept;      /* pubsub_queue_free_sharded goes on after it; NULL: at `first` */
 };

@@ -22,7 +22,13 @@ open_router(struct engine *e)
     return true;
 }
 
+static const struct part_carryover carryover[] = {
+    {CARRYOVER_PUBLISH_QUEUED, offsetof(struct publish_sh, queued), sizeof(uint64_t)},
+    {0},
+};
+
 const struct part part_publish = {.name = "publish",
+    .carryover = carryover,
     .shared = sizeof(struct publish_sh),
     .open = open_router};
 

@@ -34,6 +34,7 @@ struct publish_sh {
     _Atomic uint64_t sent[2];      /* S of the replicator, as the rest */
     _Atomic uint64_t behind;       /* how often a node began to miss messages */
     _Atomic uint64_t links, waits; /* to nodes that take messages; bytes that wait for nodes */
+    _Atomic uint64_t queued;       /* messages that wait; the next replicator counts them as lost */
     /* Their difference is the backlog: the bytes that publishers of a kind may have to wait for. */
     _Atomic uint64_t posted;     /* C: the workers add the bytes of each message */
     _Atomic uint64_t settled[2]; /* S of the replicator */

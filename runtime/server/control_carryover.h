@@ -65,6 +65,7 @@ enum control_carryover_id {
     CARRYOVER_REFUSE_WRITES,
     CARRYOVER_REPLICA_LACKS_DB, /* a row of its part */
     CARRYOVER_SAVE_ERRNO,
+    CARRYOVER_PUBLISH_QUEUED, /* a row of its part */
 };
 
 /* One carried value: `words` words of `bytes` bytes each, `step` bytes apart. If there are several,

@@ -1,9 +1,10 @@
 #!/usr/bin/python3
 """Publishers wait for a node behind a slow link, so it misses no message of a burst. A quiet
 publisher gets its turn meanwhile, and neither a large message, a transaction nor SPUBLISH
-pushes out what the node lacks."""
+pushes out what the node lacks. Messages that end with the replicator are counted."""
 import os
 import select
+import signal
 import sys
 import threading
 import time
@@ -11,8 +12,9 @@ import types
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
-from cluster_agent import started  # noqa: E402
-from replica_pair import Proxy  # noqa: E402
+import successor  # noqa: E402
+from cluster_agent import Cluster  # noqa: E402
+from replica_pair import Proxy, replicator  # noqa: E402
 
 BYTES_A_SECOND = 20000000
 NOISE = harness.encode("PUBLISH", "noise", "x" * 100000)
@@ -108,9 +110,41 @@ def reject_a_message(one, two):
     assert two.command("ACL", "SETUSER", "default", "+@all") == "OK"
 
 
+def a_lost_queue_is_counted(one, two):
+    """After the replicator's death, and after an upgrade, which renews all other counters."""
+    def dropped():
+        words = one.command("CLUSTER", "INFO").decode().split()
+        return int(dict(w.split(":") for w in words).get("cluster_stats_messages_dropped", 0))
+
+    def upgrade():
+        successor.make(one.dir + "/next")
+        one.upgrade(one.dir + "/next")
+
+    def kill():
+        os.kill(replicator(one), signal.SIGKILL)
+
+    assert one.command("CONFIG", "SET", "cluster-node-timeout", 600000) == "OK"
+    for end in kill, upgrade:
+        SlowLink.is_open.set()
+        with two.connect() as subscriber:
+            subscriber.command("SUBSCRIBE", "news")
+            one.command("PUBLISH", "news", "the link is up after this")
+            subscriber.read()
+        SlowLink.is_open.clear()
+        for message in b"x" * 30000000, *range(20):  # the sockets cannot hold the first one
+            one.command("PUBLISH", "noise", message)
+        harness.wait_for("the queue", lambda: int(one.info()["mem_cluster_links"]) > 30000000)
+        end()
+        one.says("still queued when the last replicator ended", 1 + (end is upgrade))
+        assert 0 < dropped() <= 21  # the others may still have been in the mailbox
+
+
 def main():
-    with started(2, "--cluster-link-sendbuf-limit", "2mb", workers=1) as cluster:
-        one, two = (node.server for node in cluster.nodes)
+    options = ("--cluster-enabled", "yes", "--cluster-agent", "no")
+    options += ("--cluster-link-sendbuf-limit", "2mb")
+    with (successor.Upgradable(*options, workers=1) as one,
+          harness.Kvstash(*options, workers=1) as two):
+        cluster = Cluster([one, two])
         cluster.deal(*cluster.nodes)
         cluster.tell()
         cluster.nodes[1].server = types.SimpleNamespace(
@@ -123,6 +157,7 @@ def main():
         large_requests_lose_nothing(one, two)
         reject_a_message(one, two)
         a_burst_loses_nothing(one, two)
+        a_lost_queue_is_counted(one, two)
 
 
 harness.run(main)
