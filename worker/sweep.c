@@ -3,6 +3,8 @@
 
 #include <sys/param.h>
 
+#include "lib/base/clock.h"
+#include "replication/cluster/cluster.h"
 #include "worker/conn.h"
 
 #define CRONS_A_SECOND 10u
@@ -36,11 +38,19 @@ begin_round(struct worker *w)
     w->sweep.left = w->sweep.active.count;
 }
 
+/* 0: idle clients stay. */
+static ev_tstamp
+idle_timeout(const struct engine *e)
+{
+    const bool forms = clock_ms() < atomic_load(&cluster_shared(e->control)->forms_until_ms);
+    return forms ? 0 : (ev_tstamp)config_number(e, PARAM_TIMEOUT);
+}
+
 void
 sweep_cron(struct worker *w)
 {
     struct sweep *s = &w->sweep;
-    const ev_tstamp timeout = (ev_tstamp)config_number(&w->engine, PARAM_TIMEOUT);
+    const ev_tstamp timeout = idle_timeout(&w->engine);
     if (s->left == 0)
         begin_round(w);
     const size_t active = MIN(s->left, MAX(s->active.count / CRONS_A_SECOND, ACTIVE_LEAST));

@@ -38,7 +38,8 @@ struct cluster_sh {
      * the monotonic time at which the last doubt began */
     _Atomic uint64_t in_doubt[CLUSTER_SLOTS / CLUSTER_DOUBT_BITS];
     _Atomic int64_t in_doubt_ms;
-    _Atomic uint64_t flushes; /* C: for KVSTASH FILL FLUSHES (handover.h) */
+    _Atomic uint64_t flushes;       /* C: for KVSTASH FILL FLUSHES (handover.h) */
+    _Atomic int64_t forms_until_ms; /* C: monotonic; until then `timeout` closes no client */
     struct {
         _Atomic uint64_t parts, bytes, retries, failures;
     } fanout;                     /* C: counts of this node as a coordinator (fanout_query.h) */

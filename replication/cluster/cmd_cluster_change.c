@@ -11,11 +11,13 @@
 #include <string.h>
 
 #include "lib/base/address.h"
+#include "lib/base/clock.h"
 #include "lib/base/decimal.h"
 #include "runtime/clients/clients.h"
 #include "replication/cluster/cluster.h"
 #include "replication/cluster/cluster_tasks.h"
 #include "replication/cluster/cmd_cluster.h"
+#include "runtime/config/config.h"
 #include "runtime/exec/departure.h"
 #include "runtime/exec/multi.h"
 #include "replication/replica/replica.h"
@@ -23,6 +25,7 @@
 
 #define PORT_MAX 65535
 #define BUS_PORT_OFFSET 10000 /* by default an agent listens on the client port plus this */
+#define FORMING_MS 60000
 
 /* Returns the map. NULL: the command has already submitted its task, waits, or was refused. */
 static const struct cluster_map_sh *
@@ -467,6 +470,16 @@ cmd_cluster_reset(struct cmd *c)
         cluster_tasks_ask(c, NULL, "%s %s", keys ? "RESET-COPY" : "RESET", hard ? "HARD" : "SOFT");
 }
 
+/* redis-cli --cluster create sends this to each node. Its connections are then idle while one waits
+ * for CLUSTER MEET, which starts etcd and takes seconds, and it never opens them again. */
+static void
+begin_forming(struct cmd *c, int64_t epoch)
+{
+    if (config_number(c->engine, PARAM_TIMEOUT) > 0) /* one that is set later applies at once */
+        atomic_store(&cluster_shared(c->engine->control)->forms_until_ms, clock_ms() + FORMING_MS);
+    cluster_tasks_ask(c, NULL, "SETEPOCH %ld", (long)epoch);
+}
+
 void
 cmd_cluster_setepoch(struct cmd *c)
 {
@@ -483,7 +496,7 @@ cmd_cluster_setepoch(struct cmd *c)
     else if (cluster_map_myself(m)->epoch != 0)
         cmd_error(c, "ERR Node config epoch is already non-zero");
     else
-        cluster_tasks_ask(c, NULL, "SETEPOCH %ld", (long)epoch);
+        begin_forming(c, epoch);
 }
 
 void

@@ -446,7 +446,14 @@ def accidents(c):
         say(n, "STABLE")
 
 
+def create_outlasts_the_idle_timeout():
+    """redis-cli's other connections are idle while one waits for CLUSTER MEET."""
+    with cluster.Cluster(3, node=lambda: cluster.Node("--timeout", 1)) as c:
+        harness.wait_for("all agree", c.agrees)
+
+
 def main():
+    create_outlasts_the_idle_timeout()
     with cluster.Cluster(3, node=cluster.FiledNode) as c:
         serve_without_etcd(c)  # most nodes have no member of it yet
         accidents(c)
