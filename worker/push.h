@@ -4,7 +4,8 @@
  * It borrows the feed and the links for that (replica/loans.h), and has copies of the links'
  * sockets. Writes for which nobody waits stay with the persister, which gathers them.
  *
- * Process: worker. Locks: STREAM. Crash: the successor closes the copies, and takes new ones.
+ * Process: worker. Locks: STREAM. Crash: the successor closes the copies, and takes new ones. A
+ * death in the instant before they are recorded leaves their numbers taken, but no connection open.
  */
 #ifndef KVSTASH_WORKER_PUSH_H
 #define KVSTASH_WORKER_PUSH_H

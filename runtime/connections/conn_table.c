@@ -522,7 +522,7 @@ conn_table_claim(int fd, bool tls)
 
 /* ---- what a descriptor is -------------------------------------------------------------------- */
 
-/* All copies of a descriptor share this flag, and it means nothing to a socket. */
+/* All copies of a descriptor share this flag, and a socket ignores it, except in sendfile. */
 #define LINK_FLAG O_APPEND
 
 bool

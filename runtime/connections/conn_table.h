@@ -315,7 +315,7 @@ bool conn_table_serves(int fd);
 bool conn_table_claim(int fd, bool tls);
 
 /* Marks a socket as a replica's link, in all its copies. No process then takes one for a client's,
- * or shuts it down after a worker's death. False: errno. */
+ * or shuts it down after a worker's death. It refuses sendfile from then on. False: errno. */
 bool conn_table_mark_link(int fd);
 /* Is it an incoming connection to one of the server's addresses, and not marked as a link? */
 bool conn_table_is_client(int fd);
