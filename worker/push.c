@@ -134,7 +134,7 @@ update_listening(bool waits)
 
 /* False: the input is not only whole acknowledgements. */
 static bool
-take_acks(struct link_loan_sh *link, size_t n)
+take_acks(struct link_loan_sh *link, size_t n, int fd)
 {
     static const struct resp_limits limits = {.bulk_max = LOAN_INPUT_BYTES};
     struct downstream_sh *f = downstream_of(link->entry);
@@ -145,7 +145,7 @@ take_acks(struct link_loan_sh *link, size_t n)
     /* The parser would decode an inline request in place, and the replicator could not read it. */
     while (buf_pending(&in) > 0 && *buf_head(&in) == '*' &&
         resp_parse(&push.parser, &in, &limits, &q) == RESP_PARSE_REQUEST &&
-        link_acks_take(push.feed.replica, f, &q) == LINK_ACK_TAKEN) {
+        link_acks_take(push.feed.replica, f, &q, fd) == LINK_ACK_TAKEN) {
         resp_parser_release(&push.parser, &in);
         SHM_POINT();
     }
@@ -166,7 +166,7 @@ receive(const ev_io *io)
     SHM_POINT();
     const ssize_t n = recv(io->fd, link->in, sizeof link->in, 0);
     SHM_POINT();
-    if (n > 0 ? !take_acks(link, (size_t)n) : n == 0 || errno != EAGAIN)
+    if (n > 0 ? !take_acks(link, (size_t)n, io->fd) : n == 0 || errno != EAGAIN)
         return INPUT_OTHER;
     if (n > 0)
         atomic_fetch_add(&link->received, (uint32_t)n);

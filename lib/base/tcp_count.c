@@ -35,3 +35,11 @@ tcp_count(int fd, uint32_t *read, uint32_t *sent)
     }
     return false;
 }
+
+uint32_t
+tcp_count_quiet_ms(int fd)
+{
+    struct tcp_info info = {0};
+    getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &(socklen_t){sizeof info});
+    return info.tcpi_last_data_recv;
+}

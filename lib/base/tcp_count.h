@@ -13,5 +13,7 @@
 
 /* Both counts wrap. False: it is no TCP socket, or its connection is broken. */
 bool tcp_count(int fd, uint32_t *read, uint32_t *sent);
+/* Milliseconds since its newest input has arrived, to one tick of the kernel. 0: not known. */
+uint32_t tcp_count_quiet_ms(int fd);
 
 #endif

@@ -6,6 +6,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/decimal.h"
+#include "lib/base/tcp_count.h"
 #include "replication/replica/quorum.h"
 #include "runtime/server/process.h"
 #include "shm/shm_proc.h"
@@ -43,15 +44,28 @@ link_acks_heard(struct downstream_sh *f)
     atomic_store_explicit(&f->silent_ms, 0, memory_order_relaxed);
 }
 
+/* An acknowledgement may lie unread for a worker's whole turn, which is no delay of the replica.
+ * Only a late one is worth the system call. */
+static int64_t
+arrival_ms(const struct ack_times *t, int fd)
+{
+    const int64_t now_ms = clock_ms();
+    if (t->probe_ms == 0 || now_ms - t->probe_ms <= 1)
+        return now_ms;
+    const int64_t arrived_ms = now_ms - tcp_count_quiet_ms(fd);
+    return arrived_ms > t->probe_ms ? arrived_ms : t->probe_ms;
+}
+
 enum link_ack
-link_acks_take(const struct replica_sh *r, struct downstream_sh *f, const struct resp_request *q)
+link_acks_take(
+    const struct replica_sh *r, struct downstream_sh *f, const struct resp_request *q, int fd)
 {
     uint64_t offset, synced;
     if (!link_acks_is_word(&q->argv[0], "replconf") || !link_acks_option(q, 1, "ack", &offset))
         return LINK_ACK_NONE;
     if (offset > replica_offset(r))
         return LINK_ACK_BEYOND;
-    ack_times_acked(&f->times, offset, clock_ms());
+    ack_times_acked(&f->times, offset, arrival_ms(&f->times, fd));
     atomic_store(&f->acked, offset);
     /* a higher one is from an earlier stream */
     if (link_acks_option(q, 3, "fack", &synced) && synced <= offset)

@@ -27,9 +27,9 @@ enum link_ack {
     LINK_ACK_BEYOND, /* the stream does not reach its offset; nothing was recorded */
 };
 /* Records REPLCONF ACK offset, and from Redis 7.2 on FACK offset: what the replica's append-only
- * file has synced. */
+ * file has synced. fd: the socket from which it was read. */
 enum link_ack link_acks_take(
-    const struct replica_sh *r, struct downstream_sh *f, const struct resp_request *q);
+    const struct replica_sh *r, struct downstream_sh *f, const struct resp_request *q, int fd);
 /* Wakes the other workers whose clients wait for replicas (cmd_wait.h, quorum.h). */
 void link_acks_wake_workers(const struct heritage *h, const struct engine *e);
 

@@ -695,7 +695,7 @@ handle_replconf(struct downstream *f, const struct resp_request *q)
         f->reaches = (unsigned)reaches;
         f->reported_ms = clock_ms();
     }
-    const enum link_ack ack = link_acks_take(f->r->sh, f->sh, q);
+    const enum link_ack ack = link_acks_take(f->r->sh, f->sh, q, f->fd);
     if (ack == LINK_ACK_BEYOND)
         drop(f, "it acknowledged an offset beyond the end of the replication stream");
     if (ack != LINK_ACK_TAKEN)
