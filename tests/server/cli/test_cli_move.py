@@ -263,6 +263,12 @@ def a_series_without_rules_moves_without_a_copy():
         assert tool.process.poll() is None and "copying again" not in tool.output()
 
 
+def know_each_other(nodes):
+    ids = [n.command("CLUSTER", "MYID") for n in nodes]
+    views = [n.command("CLUSTER", "NODES") for n in nodes]
+    return all(one in view for one in ids for view in views)
+
+
 def a_shard_comes_and_goes():
     """With the commands of docs/cluster.md, at the source of a move."""
     section = examples.read("cluster.md").split("## Add or remove a shard\n")[1].split("\n## ")[0]
@@ -283,8 +289,12 @@ def a_shard_comes_and_goes():
         moving.fill(old, FILLED)
         with Writers(old) as writers, Tool(old, new, "--no-keep") as tool:
             tool.says("following: ")
-            for line in lines[:3]:
-                run(line)
+            members = list(old.servers)
+            for line, node in zip(lines, added):
+                run(line)  # it returns before the nodes have met
+                members.append(node)
+                harness.wait_for("the nodes have met", lambda: know_each_other(members))
+            run(lines[2])
             moving.await_owner(old, 0, added[0])
             assert added[1].info()["master_port"] == str(added[0].port)
             tool.says("copying again: slots have moved")
