@@ -426,7 +426,7 @@ take_group(struct sentinel *s, const struct store_answer *a, const struct store_
     s->hurries |= g->record.in_sync.count > 0; /* clients may wait for the next list */
     record_clear(&g->record);
     g->record = (struct record){.revision = item->revision,
-        .epoch = (uint64_t)json_integer_value(json_object_get(value, "epoch")),
+        .epoch = consensus_epoch_in(value),
         .changing = json_is_true(json_object_get(value, "changing")),
         .leases = json_is_true(json_object_get(value, "leases")),
         .seen_ms = clock_ms()};

@@ -27,6 +27,15 @@
 #define GROUP_KEY "group/"
 #define RENEWAL_KEY "beat/"
 
+/* The epoch in a group's record. A negative one counts as 0, so that sentinels overwrite it: as an
+ * unsigned number it would leave no higher one for the next failover. */
+static inline uint64_t
+consensus_epoch_in(const json_t *record)
+{
+    const json_int_t epoch = json_integer_value(json_object_get(record, "epoch"));
+    return epoch > 0 ? (uint64_t)epoch : 0;
+}
+
 void consensus_open(struct sentinel *s);
 void consensus_close(struct sentinel *s);
 /* Each turn. */

@@ -38,7 +38,7 @@ node_primaries_take(struct sentinel *s, const char *group, const struct store_it
         n->primaries = l;
     }
     l->revision = item->revision;
-    l->epoch = (uint64_t)json_integer_value(json_object_get(item->value, "epoch"));
+    l->epoch = consensus_epoch_in(item->value);
     endpoint_set(&l->at, host, json_integer_value(json_object_get(item->value, "port")), false);
     snprintf(l->id, sizeof l->id, "%.*s", (int)SENTINEL_ID, /* the list begins with the primary */
         json_string_value(json_object_get(item->value, "synced")) ?: "");

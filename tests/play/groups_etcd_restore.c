@@ -78,7 +78,25 @@ restore_etcd(void)
 }
 
 static void
-play_seeds(void)
+write_negative_epoch(void)
+{
+    char key[sizeof GROUP_KEY + GROUP_NAME_MAX];
+    int64_t revision;
+    world_begin(seed);
+    play_run_ms(BEGIN_MS);
+    world_split_brain = 0;
+    snprintf(key, sizeof key, GROUP_KEY "%s", sentinels[0].groups->name);
+    json_t *record = json_deep_copy(etcd_get(live_etcd(), key, &revision));
+    json_object_set_new(record, "epoch", json_integer(seed % 2 ? -1 : INT64_MIN));
+    etcd_put(live_etcd(), key, record);
+    play_run_ms(BEGIN_MS);
+    for (int i = 0; i < FIRST_SENTINELS; i++)
+        EXPECT(sentinels[i].epoch <= INT64_MAX, "a sentinel has taken the epoch");
+    fail_over();
+}
+
+static void
+play_seeds(void (*play)(void))
 {
     const char *only = getenv("PLAY_SEED"), *many = getenv("PLAY_SEEDS");
     const uint64_t first = only ? strtoull(only, NULL, 10) : 1;
@@ -86,16 +104,21 @@ play_seeds(void)
     play_traces = getenv("PLAY_TELLS") != NULL;
     etcd_is_external = true;
     for (seed = first; seed < first + count; seed++)
-        restore_etcd();
+        play();
 }
 
 Test(groups_etcd, a_group_with_leases_fails_over_after_a_restore_of_etcd)
 {
-    play_seeds();
+    play_seeds(restore_etcd);
 }
 
 Test(groups_etcd, a_group_that_votes_fails_over_after_a_restore_of_etcd)
 {
     servers_vote = true;
-    play_seeds();
+    play_seeds(restore_etcd);
+}
+
+Test(groups_etcd, a_group_fails_over_after_somebody_has_written_a_negative_epoch)
+{
+    play_seeds(write_negative_epoch);
 }
