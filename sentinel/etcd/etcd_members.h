@@ -50,6 +50,8 @@ struct etcd_shutdown {
 };
 
 void etcd_members_turn(struct sentinel *s);
+/* Is a place free, and will one of the running sentinels take it? */
+bool etcd_members_awaits_member(const struct sentinel *s);
 /* Does the local member vote, or is this sentinel not about to get a member? A sentinel that has
  * just started also waits for the other members that etcd can get. */
 bool etcd_members_are_settled(const struct sentinel *s);

@@ -186,9 +186,8 @@ etcd_members_has_spare(const struct sentinel *s)
     return found && running >= PLACEMENT_MEMBERS;
 }
 
-/* Is a place free, and will one of the running sentinels take it? */
-static bool
-awaits_member(const struct sentinel *s)
+bool
+etcd_members_awaits_member(const struct sentinel *s)
 {
     const struct etcd_cluster *e = etcd_of(s);
     struct endpoint own;
@@ -198,7 +197,8 @@ awaits_member(const struct sentinel *s)
         !hello_own_address(s, host, &port))
         return false;
     endpoint_set(&own, host, port, s->settings.resolve);
-    bool has_joiner = !e->member && !has_machine(s, own.ip, advert_boot_id(), "");
+    bool has_joiner = e->member ? !etcd_members_get(e, s->id)
+                                : !has_machine(s, own.ip, advert_boot_id(), "");
     unsigned running = 1;
     for (const struct other_sentinel *o = s->others; o; o = o->next) {
         if (etcd_members_is_away(s, o->id))
@@ -229,7 +229,7 @@ etcd_members_are_settled(const struct sentinel *s)
     /* a sentinel that was too slow to join tries again, and etcd may need it */
     if (advert_is_unfit(s))
         return e->failed_joins == 0 || is_complete(s);
-    if (!s->was_ready && awaits_member(s))
+    if (!s->was_ready && etcd_members_awaits_member(s))
         return false;
     if (e->member)
         return e->has_voted && !e->learner[0] && etcd_members_get(e, s->id);

@@ -89,6 +89,31 @@ cmd_is_master_down(struct client *c, const struct request *q)
     resp_out_int(&c->out, 0);
 }
 
+/* Each server of a `group` runs a sentinel, even if this one has not met it yet. */
+static bool
+has_three_sentinels(const struct group *g)
+{
+    unsigned words = 0;
+    for (const char *c = g->sentinel->settings.listed; c && *c; c++)
+        words += *c == ' ';
+    return other_count(g) >= 2 || words / 2 >= 3;
+}
+
+/* NULL: etcd has all members that it can get. */
+static const char *
+why_etcd_is_small(const struct group *g)
+{
+    const struct etcd_cluster *e = etcd_of(g->sentinel);
+    if (e->is_external || !has_three_sentinels(g))
+        return NULL;
+    if (etcd_members_awaits_member(g->sentinel))
+        return "The etcd cluster does not have its three members yet: wait some seconds";
+    if (json_array_size(etcd_members_recorded(e)) <= 1)
+        return "The etcd cluster has only one member and would be lost with its machine: run three "
+               "sentinels on three machines to get three members";
+    return NULL;
+}
+
 bool
 cmd_can_fail_over(const struct group *g, char text[CKQUORUM_TEXT])
 {
@@ -100,11 +125,9 @@ cmd_can_fail_over(const struct group *g, char text[CKQUORUM_TEXT])
     bool few = usable < g->quorum;
     bool alone = !consensus_is_fresh(s); /* etcd decides, not the number of known sentinels */
     bool good = failover_check_passes(g, why);
-    if (good && !alone && other_count(g) >= 2 &&
-        json_array_size(etcd_members_recorded(etcd_of(s))) == 1) {
-        snprintf(why, sizeof why,
-            "The etcd cluster has only one member and would be lost with its machine: run three "
-            "sentinels on three machines to get three members");
+    const char *small = good && !alone ? why_etcd_is_small(g) : NULL;
+    if (small) {
+        snprintf(why, sizeof why, "%s", small);
         good = false;
     }
     if (!few && !alone && good)
