@@ -352,7 +352,7 @@ struct other_sentinel {
     struct other_sentinel *next;
     char id[SENTINEL_ID + 1];
     struct endpoint at;
-    int64_t seen_ms; /* when its last heartbeat arrived */
+    int64_t seen_ms; /* when its last heartbeat or keepalive arrived */
     bool down;
     bool reaches;     /* it has reached all etcd members through relays (etcd_transport.h) */
     bool is_unfit;    /* it cannot run an etcd member */
@@ -363,7 +363,15 @@ struct other_sentinel {
     char **holds;     /* those whose primary it considers down */
     struct report report;
     char run_id[SENTINEL_ID + 1];
-    char version[32]; /* "": its heartbeat has none */
+    char version[32];            /* "": its heartbeat has none */
+    char stamp[SENTINEL_ID + 1]; /* likewise; then it takes no keepalives */
+
+    /* ---- the keepalives that this sentinel sends it (keepalive.h) ---- */
+    struct {
+        struct peer *peer; /* NULL: not connected */
+        int64_t sent_ms;
+        bool was_counted; /* by its last reply */
+    } keepalive;
 
     /* ---- the check of its version (other_versions.h) ---- */
     char checked_run_id[SENTINEL_ID + 1]; /* of the process that these fields describe */

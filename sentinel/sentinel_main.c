@@ -36,6 +36,7 @@
 #include "sentinel/front/client.h"
 #include "sentinel/groups/event.h"
 #include "sentinel/groups/groups.h"
+#include "sentinel/groups/keepalive.h"
 #include "sentinel/groups/lease.h"
 #include "sentinel/etcd/etcd_members.h"
 #include "sentinel/etcd/etcd_health.h"
@@ -209,6 +210,7 @@ sentinel_turn(struct sentinel *s)
     server_users_turn(s);
     audit_turn();
     watch_turn(s);
+    keepalive_turn(s);
     consensus_turn(s);
     other_versions_turn(s);
     node_turn(s);

@@ -34,10 +34,16 @@ advert_boot_id(void)
 json_t *
 advert_build(const struct sentinel *s)
 {
-    return needed(json_pack("{s:b, s:b, s:b, s:s, s:s, s:I, s:s, s:s}", "relays", 1, "reaches",
+    return needed(json_pack("{s:b, s:b, s:b, s:s, s:s, s:s, s:s}", "relays", 1, "reaches",
         etcd_of(s)->reaches, "unfit", advert_is_unfit(s), "machine", advert_boot_id(), "run",
-        s->run_id, "runs_ms", (json_int_t)(clock_ms() - s->started_ms), "domain",
-        s->settings.failure_domain ?: "", "version", KVSTASH_VERSION));
+        s->run_id, "domain", s->settings.failure_domain ?: "", "version", KVSTASH_VERSION));
+}
+
+void
+advert_add_uptime(const struct sentinel *s, json_t *heartbeat)
+{
+    json_object_set_new(json_object_get(heartbeat, "engine"), "runs_ms",
+        needed(json_integer(clock_ms() - s->started_ms)));
 }
 
 void

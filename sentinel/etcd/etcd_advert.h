@@ -18,7 +18,9 @@
 bool advert_is_unfit(const struct sentinel *s);
 /* The kernel's boot ID; "": unknown. */
 const char *advert_boot_id(void);
+/* All fields but "runs_ms", whose change is no reason to write the heartbeat. */
 json_t *advert_build(const struct sentinel *s);
+void advert_add_uptime(const struct sentinel *s, json_t *heartbeat);
 void advert_read(struct other_sentinel *o, const json_t *value);
 /* Checks this sentinel's own key. If a sentinel with the same ID and a longer uptime wrote it, this
  * one must take a new ID. */

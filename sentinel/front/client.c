@@ -91,13 +91,14 @@ fits_subscribed(const struct command *row)
     return false;
 }
 
-/* A user who may run SENTINEL ENGINE may also run SENTINEL RELAY. The first one hands out the
- * keys of etcd, so the second one grants no more. */
+/* A user who may run SENTINEL ENGINE may also run SENTINEL RELAY and KEEPALIVE. The first one
+ * hands out the keys of etcd, so the others grant no more. */
 static bool
 has_right(const struct acl_user *u, const struct command *row, const struct request *q)
 {
+    const bool is_included = row->run == cmd_relay || row->run == cmd_keepalive;
     return user_may_run(u, row, q) ||
-        (row->run == cmd_relay && user_may_run(u, command_find("sentinel", "engine"), NULL));
+        (is_included && user_may_run(u, command_find("sentinel", "engine"), NULL));
 }
 
 static bool

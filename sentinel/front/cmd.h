@@ -35,7 +35,7 @@ struct group *cmd_group(struct client *c, const char *name);
 /* cmd_sentinel.c */
 cmd_function cmd_ckquorum, cmd_failover, cmd_flushconfig, cmd_greet, cmd_is_master_down;
 cmd_function cmd_monitor, cmd_myid, cmd_pending_scripts, cmd_publish, cmd_remove, cmd_reset;
-cmd_function cmd_simulate_failure;
+cmd_function cmd_keepalive, cmd_simulate_failure;
 /* Is a failover possible now: are there enough sentinels, and a replica to promote? `text` gets the
  * reply to CKQUORUM. */
 #define CKQUORUM_TEXT 800

@@ -18,6 +18,7 @@
 #include "sentinel/front/cmd.h"
 #include "sentinel/groups/event.h"
 #include "sentinel/groups/groups.h"
+#include "sentinel/groups/keepalive.h"
 #include "sentinel/groups/hello.h"
 #include "sentinel/groups/stored_group.h"
 #include "sentinel/groups/failover_result.h"
@@ -55,6 +56,15 @@ cmd_myid(struct client *c, const struct request *q)
 {
     (void)q;
     resp_out_bulk_str(&c->out, c->sentinel->id);
+}
+
+void
+cmd_keepalive(struct client *c, const struct request *q)
+{
+    if (keepalive_take(c->sentinel, q->argv[2], q->argv[3]))
+        cmd_myid(c, q);
+    else
+        resp_out_null(&c->out);
 }
 
 void

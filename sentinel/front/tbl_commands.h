@@ -89,6 +89,8 @@ ROW("sentinel", "is-master-down-by-addr", 6, ADMIN, 0, cmd_is_master_down,
     "<ip> <port> <epoch> <runid>", "Checks whether this sentinel considers that primary down")
 ROW("sentinel", "is-primary-down-by-addr", 6, ADMIN, 0, cmd_is_master_down,
     "<ip> <port> <epoch> <runid>", "The same as IS-MASTER-DOWN-BY-ADDR")
+ROW("sentinel", "keepalive", 4, ADMIN, 0, cmd_keepalive, "<id> <stamp>",
+    "Repeats a heartbeat without a write to etcd (used between sentinels)")
 ROW("sentinel", "master", 3, ADMIN, 0, cmd_master, "<master-name>", "Shows the state of a primary")
 ROW("sentinel", "masters", 2, ADMIN, 0, cmd_masters, "", "Shows the state of all primaries")
 ROW("sentinel", "monitor", 6, ADMIN, 0, cmd_monitor, "<master-name> <ip> <port> <quorum>",

@@ -33,6 +33,8 @@
 #define TROUBLE_MS 200     /* the period while a primary is down */
 #define TIMEOUT_MS 3000    /* then the next request uses a new connection to another member */
 #define LIVENESS_PERIODS 3 /* a live sentinel's heartbeat arrives within this many periods */
+#define REWRITE_MS 60000   /* only a write shows that etcd is full, or that a disk hangs */
+#define SUSPECT_MS 500     /* a PING that has waited for so long may end in a failover */
 #define SENTINEL_KEY "sentinel/"
 #define ETCD_KEY "engine"
 
@@ -49,6 +51,13 @@ struct consensus {
     bool waits;        /* for an answer */
     bool hurry;
     bool troubled; /* it has logged that etcd does not answer */
+
+    /* ---- its heartbeat ---- */
+    json_t *written; /* the content that etcd has, or is about to get; NULL: not known */
+    char stamp[SENTINEL_ID + 1]; /* of that content (keepalive.h) */
+    int64_t written_ms;
+    bool owes_keepalive, is_heard; /* see consensus_take_stamp and consensus_set_heard */
+    bool only_reads; /* the last regular transaction has left the heartbeat as it was */
 };
 
 void
@@ -60,10 +69,20 @@ consensus_open(struct sentinel *s)
     etcd_cluster_open(s);
 }
 
+/* The next regular transaction then writes it, with a new stamp. */
+static void
+forget_heartbeat(struct consensus *x)
+{
+    json_decref(x->written);
+    x->written = NULL;
+    x->owes_keepalive = false;
+}
+
 void
 consensus_close(struct sentinel *s)
 {
     etcd_cluster_close(s);
+    forget_heartbeat(s->consensus);
     free(s->consensus);
     s->consensus = NULL;
 }
@@ -84,6 +103,7 @@ void
 consensus_restart(struct sentinel *s)
 {
     s->consensus->revision = 0;
+    forget_heartbeat(s->consensus);
     consensus_reset_silence(s);
     if (s->hooks)
         s->hooks->restart(s);
@@ -286,14 +306,18 @@ take_sentinel(struct sentinel *s, const char *id, const json_t *value)
     if (strlen(id) != SENTINEL_ID || !ip)
         return false;
     if (strcmp(id, s->id) == 0) {
-        if (s->consensus->revision) /* ignore the heartbeat of an earlier process */
+        if (s->consensus->revision) { /* ignore the heartbeat of an earlier process */
             advert_check_own(s, value);
+            forget_heartbeat(s->consensus); /* a copy, or a late transaction, has replaced it */
+        }
         return false;
     }
     struct other_sentinel *o = other_find(s, id);
     endpoint_set(&at, ip, json_integer_value(json_object_get(value, "port")), s->settings.resolve);
-    if (!o && !at.host[0])
-        return false; /* it learns its address only by connecting to a server */
+    if (!o && !at.host[0]) {            /* it learns its address only by connecting to a server */
+        forget_heartbeat(s->consensus); /* no keepalive reaches it */
+        return false;
+    }
     if (!o)
         o = other_add(s, id);
     else
@@ -305,6 +329,8 @@ take_sentinel(struct sentinel *s, const char *id, const json_t *value)
     o->at = at;
     /* a heartbeat found by the first read may be of any age */
     o->seen_ms = s->consensus->revision ? clock_ms() : 0;
+    snprintf(
+        o->stamp, sizeof o->stamp, "%s", json_string_value(json_object_get(value, "stamp")) ?: "");
     advert_read(o, value);
     if (s->hooks)
         s->hooks->read_report(s, &o->report, json_object_get(value, "node"));
@@ -536,6 +562,7 @@ take_answer(struct sentinel *s, const struct store_answer *a)
 {
     struct consensus *x = s->consensus;
     if (a->result == STORE_UNKNOWN) {
+        forget_heartbeat(x);
         log_outage(s, a->why);
         return;
     }
@@ -573,6 +600,8 @@ on_heartbeat_reply(void *arg, const struct store_answer *a)
         x->first_ms = clock_ms();
     x->revision = a->revision;
     x->read_ms = x->asked_ms;
+    x->owes_keepalive = x->written != NULL;
+    s->hurries |= x->owes_keepalive;
     for (struct group *g = s->groups; g; g = g->next)
         if (!g->record.revision)
             record_primary(g, g->epoch);
@@ -635,32 +664,62 @@ servers_of(const struct sentinel *s)
     return all;
 }
 
-/* Adds this sentinel's heartbeat to the transaction. */
-static void
-put_heartbeat(struct sentinel *s, struct store_txn *t)
+/* The content of this sentinel's heartbeat, as a new object. */
+static json_t *
+build_heartbeat(struct sentinel *s)
 {
-    char key[sizeof SENTINEL_KEY + SENTINEL_ID], ip[ENDPOINT_HOST] = "";
+    char ip[ENDPOINT_HOST] = "";
     int port;
     hello_own_address(s, ip, &port);
-    name_key(s->id, key);
-    store_put(t, key,
-        needed(json_pack("{s:s, s:i, s:o, s:o, s:o, s:o, s:o*}", "ip", ip, "port", port, "watches",
-            names_of(s, false), "holds", names_of(s, true), "servers", servers_of(s), "engine",
-            advert_build(s), "node", s->hooks ? s->hooks->write_report(s) : NULL)));
+    return needed(json_pack("{s:s, s:i, s:o, s:o, s:o, s:o, s:o*}", "ip", ip, "port", port,
+        "watches", names_of(s, false), "holds", names_of(s, true), "servers", servers_of(s),
+        "engine", advert_build(s), "node", s->hooks ? s->hooks->write_report(s) : NULL));
 }
 
-static void
-send_heartbeat(struct sentinel *s, struct store *store)
+/* A node's report has its clock and its offset, and others date its server's lease by it. A restore
+ * of an external etcd shows only in the heartbeat's revision (has_lost_heartbeat). */
+static bool
+sends_keepalives(const struct sentinel *s)
 {
-    struct store_txn *t = store_begin(store);
-    /* Read before writing, because another sentinel may have written this one's key. Only that key
-     * has the last known revision. */
-    store_read(t, "", s->consensus->revision + !etcd_of(s)->is_external);
-    put_heartbeat(s, t);
-    s->consensus->waits = true;
-    s->consensus->hurry = false;
-    s->consensus->asked_ms = clock_ms();
-    store_send(t, TIMEOUT_MS, on_heartbeat_reply, s);
+    return !s->node && !etcd_of(s)->is_external;
+}
+
+/* Adds the heartbeat to the transaction, which takes ownership of it. */
+static void
+put_heartbeat(struct sentinel *s, struct store_txn *t, json_t *heartbeat)
+{
+    char key[sizeof SENTINEL_KEY + SENTINEL_ID];
+    name_key(s->id, key);
+    advert_add_uptime(s, heartbeat);
+    store_put(t, key, heartbeat);
+}
+
+/* Notes that this heartbeat goes to etcd, and adds its stamp. */
+static void
+stamp_heartbeat(struct consensus *x, json_t *heartbeat)
+{
+    if (!json_equal(heartbeat, x->written)) {
+        forget_heartbeat(x);
+        x->written = needed(json_deep_copy(heartbeat));
+        sentinel_make_id(x->stamp);
+    }
+    x->written_ms = clock_ms();
+    json_object_set_new(heartbeat, "stamp", needed(json_string(x->stamp)));
+}
+
+const char *
+consensus_take_stamp(struct sentinel *s)
+{
+    struct consensus *x = s->consensus;
+    const bool is_due = x->owes_keepalive;
+    x->owes_keepalive = false;
+    return is_due ? x->stamp : NULL;
+}
+
+void
+consensus_set_heard(struct sentinel *s, bool is_heard)
+{
+    s->consensus->is_heard = is_heard;
 }
 
 static int64_t
@@ -670,6 +729,49 @@ period(const struct sentinel *s)
         if (g->primary->down || g->failover.state != FAILOVER_IDLE)
             return TROUBLE_MS;
     return s->consensus->period_ms;
+}
+
+/* If the disk of etcd's Raft leader hangs, only a write makes etcd elect another one. That should
+ * happen before a failover needs etcd. */
+static bool
+expects_failover(const struct sentinel *s)
+{
+    for (const struct group *g = s->groups; g; g = g->next)
+        if (g->primary->waits_ms && clock_ms() - g->primary->waits_ms > SUSPECT_MS)
+            return true;
+    return period(s) == TROUBLE_MS;
+}
+
+/* Must the heartbeat go to etcd even if its content is the same? */
+static bool
+must_write(const struct sentinel *s)
+{
+    const struct consensus *x = s->consensus;
+    return !x->written || !consensus_is_fresh(s) || clock_ms() - x->written_ms >= REWRITE_MS ||
+        expects_failover(s) || !x->is_heard;
+}
+
+static void
+send_heartbeat(struct sentinel *s, struct store *store)
+{
+    struct consensus *x = s->consensus;
+    struct store_txn *t = store_begin(store);
+    json_t *heartbeat = build_heartbeat(s);
+    /* Read before writing, because another sentinel may have written this one's key. Only that key
+     * has the last known revision. */
+    store_read(t, "", x->revision + !etcd_of(s)->is_external);
+    x->only_reads = !must_write(s) && json_equal(heartbeat, x->written);
+    if (x->only_reads) {
+        json_decref(heartbeat);
+    } else {
+        if (sends_keepalives(s))
+            stamp_heartbeat(x, heartbeat);
+        put_heartbeat(s, t, heartbeat);
+    }
+    x->waits = true;
+    x->hurry = false;
+    x->asked_ms = clock_ms();
+    store_send(t, TIMEOUT_MS, on_heartbeat_reply, s);
 }
 
 void
@@ -684,6 +786,7 @@ consensus_turn(struct sentinel *s)
     if (!store)
         return;
     x->period_ms = normal_period(s);
+    x->hurry |= x->only_reads && must_write(s);
     if (!x->waits && (x->hurry || clock_ms() - x->asked_ms >= period(s)))
         send_heartbeat(s, store);
     update_others_down(s);
@@ -732,7 +835,9 @@ consensus_write_record(struct group *g, const struct record *next)
             receipts_are_unrecorded(g) ? g->primary->receipts : next->receipts,
             list_field(s, IN_SYNC_AWAITED), list_text(next, IN_SYNC_AWAITED, awaited),
             list_field(s, IN_SYNC_SYNCED), list_text(next, IN_SYNC_SYNCED, synced))));
-    put_heartbeat(s, t); /* others must see with the record whether the primary is down */
+    /* others must see with the record whether the primary is down */
+    put_heartbeat(s, t, build_heartbeat(s));
+    forget_heartbeat(s->consensus);
     store_read(t, key, 0);
     snprintf(key, sizeof key, RENEWAL_KEY "%s", g->name); /* no renewal can come after this */
     store_read(t, key, 0);

@@ -1,14 +1,15 @@
 /* consensus.h - exchanges heartbeats and group records with the other sentinels through etcd.
  *
- *     PREFIX sentinel/ID    the heartbeat, which a running sentinel rewrites periodically: its
- *                           address, the groups that it watches, those whose primary it
- *                           considers down, and their replicas that it reaches
+ *     PREFIX sentinel/ID    the heartbeat: the sentinel's address, the groups that it watches,
+ *                           those whose primary it considers down, their replicas that it
+ *                           reaches, and a stamp (keepalive.h)
  *     PREFIX group/NAME     the group's record: the primary, the epoch, whether a failover runs,
  *                           and the sentinel that wrote it last; the replicas that may be
  *                           promoted; the in-sync lists; the ID of a group whose servers vote
  *                           (identity.h); checksums of used --restore-from arguments (receipts.h)
  *
- * The heartbeat's transaction also reads all other changed keys, which go to their modules. This
+ * Once in each period a transaction reads all changed keys, which go to their modules. It also
+ * writes the heartbeat, unless that is unchanged, all is well, and a keepalive can repeat it. This
  * module decides from the heartbeats which sentinels are alive, and counts their down reports.
  *
  * A sentinel writes a group's record only if its revision has not changed since it read it. So if
@@ -44,6 +45,12 @@ void consensus_turn(struct sentinel *s);
 void consensus_sync_now(struct sentinel *s);
 /* Forgets all known revisions, because etcd was replaced or restored. */
 void consensus_restart(struct sentinel *s);
+
+/* Returns the stamp of this sentinel's heartbeat in etcd, once after each regular transaction that
+ * etcd has answered; else NULL. */
+const char *consensus_take_stamp(struct sentinel *s);
+/* Do all others count this sentinel's keepalives? While they do not, it writes its heartbeat. */
+void consensus_set_heard(struct sentinel *s, bool is_heard);
 
 /* The normal interval at which this sentinel reads the others' writes. */
 int64_t consensus_period_ms(const struct sentinel *s);

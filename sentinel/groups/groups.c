@@ -544,6 +544,7 @@ other_remove(struct sentinel *s, struct other_sentinel *o)
     names_clear(&o->holds);
     json_decref(o->report.missed);
     peer_close(o->asked);
+    peer_close(o->keepalive.peer);
     free(o);
 }
 

@@ -45,6 +45,7 @@ struct store_txn {
 };
 
 unsigned etcd_repeats;
+bool etcd_is_full;
 
 struct store_txn *
 store_begin(struct store *s)
@@ -214,13 +215,22 @@ give_up(void *arg)
     t->given_up = true;
 }
 
+static bool
+needs_space(const struct store_txn *t)
+{
+    for (const struct op *o = t->op; o < t->op + t->ops; o++)
+        if (o->kind == 'p')
+            return true;
+    return false;
+}
+
 static void
 transact(void *arg)
 {
     struct store_txn *t = arg;
     struct etcd *e = t->from.etcd;
     struct store_answer *a = &t->answer;
-    if (!store_works(&t->from)) {
+    if (!store_works(&t->from) || (etcd_is_full && needs_space(t))) {
         *a = (struct store_answer){.result = STORE_UNKNOWN, .why = "no answer"};
         play_at(t->until > play_now ? t->until : play_now, finish, t);
         return;

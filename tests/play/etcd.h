@@ -20,6 +20,7 @@ void etcd_put(struct etcd *e, const char *key, json_t *value);
 json_t *etcd_get(struct etcd *e, const char *key, int64_t *revision);
 /* The refused transactions whose first write etcd had already stored. */
 extern unsigned etcd_repeats;
+extern bool etcd_is_full; /* it fails transactions that write, and answers those that only read */
 
 struct store {
     struct etcd *etcd;

@@ -3,7 +3,7 @@
  * The sentinels run the real code (sentinel/groups). Time, network, data servers and etcd are
  * simulated. One seed determines a whole run (a "play"), so the seed reproduces a failure.
  *
- *     groups_net.c: the sentinels' requests to servers, and the replies (sentinel/peer.h)
+ *     groups_net.c: the sentinels' requests, and the replies (sentinel/peer.h)
  *     groups_server.c: data servers, their disks, and their replies to sentinels
  *     groups_link.c: their replication links
  *     groups_writes.c: their individual writes and their in-sync lists
@@ -34,7 +34,8 @@
 #define SERVER_PORT 7000
 #define SENTINEL_PORT 26379
 #define DOWN_AFTER_MS 3000
-#define LEASE_MAX_MS 86400000 /* servers refuse longer leases */
+#define MEMBER_TIMEOUT_MS 600000 /* then sentinels no longer expect a silent one */
+#define LEASE_MAX_MS 86400000    /* servers refuse longer leases */
 
 /* ---- network (groups_net.c) ---- */
 
@@ -222,6 +223,7 @@ void etcd_lose_member(int sentinel); /* it loses its disk, and with it its etcd 
 
 extern struct sentinel sentinels[SENTINELS];
 extern bool sentinel_runs[SENTINELS];
+extern unsigned sentinel_process[SENTINELS]; /* changes when it ends, as its connections do */
 
 void world_begin(uint64_t seed);
 void sentinel_end(int i);

@@ -349,16 +349,6 @@ etcd_discovery_add(struct sentinel *s, const char *id, const char *ip, int port)
     (void)port; /* simulated sentinels need no discovery */
 }
 
-struct peer *
-etcd_discovery_connect(
-    struct sentinel *s, const struct endpoint *at, const struct peer_callbacks *callbacks)
-{
-    (void)s;
-    (void)at;
-    (void)callbacks;
-    abort(); /* no play asks a sentinel for its version */
-}
-
 void
 etcd_members_set_record(struct sentinel *s, const json_t *value, int64_t revision)
 {
@@ -372,6 +362,13 @@ advert_build(const struct sentinel *s)
 {
     (void)s;
     return needed(json_object());
+}
+
+void
+advert_add_uptime(const struct sentinel *s, json_t *heartbeat)
+{
+    (void)s;
+    (void)heartbeat;
 }
 
 void

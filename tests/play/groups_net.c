@@ -1,4 +1,4 @@
-/* groups_net.c - the simulated network between sentinels and data servers; it stands in for
+/* groups_net.c - the simulated network of sentinels and data servers; it stands in for
  * sentinel/peer.c (see groups.h).
  *
  * As with TCP, a message waits while its link is broken, and the messages of one connection keep
@@ -9,7 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "sentinel/etcd/etcd_discovery.h"
 #include "sentinel/groups/failover.h"
+#include "sentinel/groups/keepalive.h"
 #include "sentinel/need.h"
 #include "sentinel/peer.h"
 #include "tests/play/etcd.h"
@@ -23,7 +25,7 @@
 
 struct peer {
     int from, to;     /* nodes */
-    unsigned process; /* of the server */
+    unsigned process; /* of the node `to` */
     struct peer_callbacks callbacks;
     bool closed, listens;
     bool accepted, admitted; /* by the server's machine; as a client */
@@ -243,25 +245,62 @@ arrive(void *arg)
     }
 }
 
-struct peer *
-peer_open(struct ev_loop *loop, const struct endpoint *to, const char *source, SSL_CTX *tls,
-    const struct peer_callbacks *callbacks)
+/* Sentinels send each other only SENTINEL KEEPALIVE. */
+static void
+arrive_at_sentinel(void *arg)
+{
+    struct message *m = arg;
+    struct peer *p = m->peer;
+    struct sentinel *s = &sentinels[p->to];
+    if (p->closed) {
+        drop(m);
+    } else if (is_cut[p->from][p->to] || is_blocked[p->from][p->to]) {
+        play_at(play_now + RETRY, arrive_at_sentinel, m);
+    } else if (!sentinel_runs[p->to] || sentinel_process[p->to] != p->process) {
+        play_at(play_now + MS, refuse, m);
+    } else {
+        play_actor = p->to;
+        m->type = keepalive_take(s, m->argv[2], m->argv[3]) ? RESP_BULK : RESP_NULL;
+        memcpy(m->text, s->id, sizeof s->id);
+        play_at(later(&p->answered), answer, m);
+    }
+}
+
+static struct peer *
+add_peer(const struct sentinel *from, const struct peer_callbacks *callbacks)
 {
     unsigned i = 0;
-    (void)source;
-    (void)tls;
     while (i < PEERS_MAX && peers[i])
         i++;
     if (i == PEERS_MAX)
         abort(); /* the code under test leaks connections */
     struct peer *p = peers[i] = need(sizeof *p);
-    const struct sentinel *s = (const struct sentinel *)(const void *)loop; /* groups_world.c */
-    p->from = (int)(s - sentinels);
+    p->from = (int)(from - sentinels);
+    p->callbacks = *callbacks;
+    return p;
+}
+
+struct peer *
+etcd_discovery_connect(
+    struct sentinel *s, const struct endpoint *at, const struct peer_callbacks *callbacks)
+{
+    struct peer *p = add_peer(s, callbacks);
+    p->to = atoi(strrchr(at->ip, '.') + 1) - 1; /* see peer_own_address */
+    p->process = sentinel_process[p->to];
+    return p;
+}
+
+struct peer *
+peer_open(struct ev_loop *loop, const struct endpoint *to, const char *source, SSL_CTX *tls,
+    const struct peer_callbacks *callbacks)
+{
+    (void)source;
+    (void)tls;
+    struct peer *p = add_peer((const void *)loop, callbacks); /* groups_world.c */
     p->to = SERVER((to->port - SERVER_PORT) % SERVERS);
     int server = server_at(to->port);
     bool is_there = server >= 0 && strcmp(to->ip, server_ip(server)) == 0;
     p->process = is_there ? servers[server].process : GONE;
-    p->callbacks = *callbacks;
     return p;
 }
 
@@ -292,7 +331,7 @@ peer_ask(struct peer *p, peer_answer *answers, void *arg, ...)
     va_end(ap);
     p->waits++;
     p->busy++;
-    play_at(later(&p->asked), arrive, m);
+    play_at(later(&p->asked), p->to < SENTINELS ? arrive_at_sentinel : arrive, m);
 }
 
 unsigned

@@ -13,6 +13,7 @@
 #include "sentinel/groups/failover.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/in_sync_keeper.h"
+#include "sentinel/groups/keepalive.h"
 #include "sentinel/groups/lease.h"
 #include "sentinel/groups/stored_group.h"
 #include "sentinel/groups/owner.h"
@@ -36,7 +37,7 @@ struct sentinel sentinels[SENTINELS];
 bool sentinel_runs[SENTINELS];
 unsigned world_split_brain;
 enum rule rule_left_out;
-static unsigned process[SENTINELS];
+unsigned sentinel_process[SENTINELS];
 
 /* ---- sentinels ------------------------------------------------------------------------------- */
 
@@ -46,6 +47,7 @@ turn(struct sentinel *s)
 {
     s->hurries = false;
     watch_turn(s);
+    keepalive_turn(s);
     consensus_turn(s);
     stored_group_turn(s);
     owner_turn(s);
@@ -76,7 +78,7 @@ on_time(void *arg)
 {
     struct timer *t = arg;
     struct sentinel *s = &sentinels[t->sentinel];
-    if (t->process != process[t->sentinel]) {
+    if (t->process != sentinel_process[t->sentinel]) {
         free(t);
         return;
     }
@@ -115,7 +117,7 @@ sentinel_end(int i)
         agent_close(s);
     else
         write_file(i);
-    process[i]++;
+    sentinel_process[i]++;
     sentinel_runs[i] = false;
     while (s->groups)
         group_remove(s->groups);
@@ -146,6 +148,7 @@ sentinel_start(int i, bool new)
     play_actor = i;
     *s = (struct sentinel){.loop = (void *)s}; /* groups_net.c finds a connection's owner by this */
     s->settings.port = SENTINEL_PORT;
+    s->settings.etcd_member_ms = MEMBER_TIMEOUT_MS;
     s->periods = (struct periods){.info = 10000,
         .ping = 1000,
         .ask = 1000,
@@ -172,7 +175,7 @@ sentinel_start(int i, bool new)
     }
     s->running = sentinel_runs[i] = true;
     consensus_open(s);
-    *t = (struct timer){i, process[i]};
+    *t = (struct timer){i, sentinel_process[i]};
     play_at(play_now + play_between(0, TURN), on_time, t);
 }
 
