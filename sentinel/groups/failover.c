@@ -487,9 +487,10 @@ adopt_recorded_primary(struct group *g)
         switch_to_recorded_primary(g);
         return;
     }
-    /* It refused PING until it was elected again. That must not start a second election. */
+    /* It refused PING until it was elected again, or this sentinel has not reconnected to it yet.
+     * That must not start a second election. */
     const bool is_suspected = g->primary->down || g->primary->refusal[0];
-    if (is_new_term && is_suspected && candidates_answers(g->primary) && RULE(REELECTED))
+    if (is_new_term && is_suspected && RULE(REELECTED))
         member_refresh(g->primary);
 }
 
