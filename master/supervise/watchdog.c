@@ -184,7 +184,7 @@ stops_replication(const struct watchdog *w, unsigned slot, int64_t now, char *st
 {
     const struct shm_region *r = w->heritage->region;
     const struct watchdog_slot *seen = &w->slot[slot];
-    return now - seen->since_ns >= STOPPED_NS &&
+    return now - MAX(seen->since_ns, w->steady_ns) >= STOPPED_NS &&
         lock_holder(&shm_lock_at(r, shm_registry_id(r, SHM_REG_STREAM))->mutex) == seen->owner &&
         ran_ms(seen->owner, state) >= 0 && (*state == 'T' || *state == 't');
 }
@@ -209,6 +209,8 @@ watchdog_find_stuck(struct watchdog *w, int64_t timeout_ms, char *state, int64_t
     int64_t now = clock_ns(), before_ns = w->looked_ns;
     bool late = now - before_ns > LATE_NS;
     w->looked_ns = now;
+    if (now - before_ns > STOPPED_NS) /* a signal may have stopped the whole server */
+        w->steady_ns = now;
     for (unsigned s = 0; s < w->slots; s++) {
         if (late)
             w->slot[s].owner = 0; /* judge nobody: count it as a change */

@@ -28,6 +28,7 @@ struct watchdog {
     const struct heritage *heritage;
     unsigned slots;
     int64_t looked_ns; /* the last check */
+    int64_t steady_ns; /* since when the checks have followed each other closely */
     int64_t orphan_ns; /* since when some slot waits for a successor; 0: none does */
     struct watchdog_slot slot[SHM_SLOTS_MAX];
     uint8_t shard_state[SHM_SHARDS_MAX]; /* as logged last */

@@ -58,6 +58,20 @@ def at_drawn_instructions(primary, points):
     assert len(inside) >= 10 and primary.early_kills() > before
 
 
+def a_pause_of_the_whole_server_kills_nobody(primary, points):
+    def pause_master_too(_, pid, site):
+        os.kill(master, signal.SIGSTOP)
+        time.sleep(0.3)
+        os.kill(master, signal.SIGCONT)
+        time.sleep(0.01)
+        os.kill(pid, signal.SIGCONT)
+
+    master, before = int(primary.server.info()["process_id"]), primary.early_kills()
+    for point in points[2:5]:
+        primary.interrupt(point, pause_master_too)
+    assert primary.early_kills() == before
+
+
 def an_owner_dies_meanwhile(primary, points):
     """Its successor must wait for the worker, and not trust what that one has left."""
     def kill_owner_first(_, pid, site):
@@ -144,6 +158,7 @@ def main():
         harness.case(at_each_point_it_stays_stopped, primary)
         points = primary.points_with_lock()
         harness.case(at_drawn_instructions, primary, points)
+        harness.case(a_pause_of_the_whole_server_kills_nobody, primary, points)
         harness.case(an_owner_dies_meanwhile, primary, points)
         harness.case(at_each_point_of_a_new_span_it_dies, primary)
     harness.case(a_voting_group_keeps_its_lease)
