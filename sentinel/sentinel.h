@@ -370,6 +370,7 @@ struct other_sentinel {
     struct {
         struct peer *peer; /* NULL: not connected */
         int64_t sent_ms;
+        int64_t next_ms;  /* after a refusal it sends none before this time */
         bool was_counted; /* by its last reply */
     } keepalive;
 

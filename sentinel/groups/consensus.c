@@ -33,7 +33,7 @@
 #define TROUBLE_MS 200     /* the period while a primary is down */
 #define TIMEOUT_MS 3000    /* then the next request uses a new connection to another member */
 #define LIVENESS_PERIODS 3 /* a live sentinel's heartbeat arrives within this many periods */
-#define REWRITE_MS 60000   /* only a write shows that etcd is full, or that a disk hangs */
+#define PROBE_MS 5000      /* only a write shows that etcd is full, or that a disk hangs */
 #define SUSPECT_MS 500     /* a PING that has waited for so long may end in a failover */
 #define SENTINEL_KEY "sentinel/"
 #define ETCD_KEY "engine"
@@ -54,8 +54,8 @@ struct consensus {
 
     /* ---- its heartbeat ---- */
     json_t *written; /* the content that etcd has, or is about to get; NULL: not known */
-    char stamp[SENTINEL_ID + 1]; /* of that content (keepalive.h) */
-    int64_t written_ms;
+    char stamp[SENTINEL_ID + 1];   /* of that content (keepalive.h) */
+    int64_t changed_ms;            /* when it last found that anybody had written to etcd */
     bool owes_keepalive, is_heard; /* see consensus_take_stamp and consensus_set_heard */
     bool only_reads; /* the last regular transaction has left the heartbeat as it was */
 };
@@ -598,6 +598,8 @@ on_heartbeat_reply(void *arg, const struct store_answer *a)
         return;
     if (!x->revision)
         x->first_ms = clock_ms();
+    if (x->revision != a->revision)
+        x->changed_ms = clock_ms();
     x->revision = a->revision;
     x->read_ms = x->asked_ms;
     x->owes_keepalive = x->written != NULL;
@@ -703,7 +705,6 @@ stamp_heartbeat(struct consensus *x, json_t *heartbeat)
         x->written = needed(json_deep_copy(heartbeat));
         sentinel_make_id(x->stamp);
     }
-    x->written_ms = clock_ms();
     json_object_set_new(heartbeat, "stamp", needed(json_string(x->stamp)));
 }
 
@@ -742,13 +743,24 @@ expects_failover(const struct sentinel *s)
     return period(s) == TROUBLE_MS;
 }
 
+/* A failover would wait for etcd to replace a Raft leader whose disk hangs, unless an earlier write
+ * has made it do so. One write serves the whole group, so the lowest ID goes first. */
+static bool
+is_probe_due(const struct sentinel *s)
+{
+    bool is_first = true;
+    for (const struct other_sentinel *o = s->others; o; o = o->next)
+        is_first &= strcmp(o->id, s->id) > 0 || !consensus_is_alive(s, o);
+    return clock_ms() - s->consensus->changed_ms >= (is_first ? PROBE_MS : 2 * PROBE_MS);
+}
+
 /* Must the heartbeat go to etcd even if its content is the same? */
 static bool
 must_write(const struct sentinel *s)
 {
     const struct consensus *x = s->consensus;
-    return !x->written || !consensus_is_fresh(s) || clock_ms() - x->written_ms >= REWRITE_MS ||
-        expects_failover(s) || !x->is_heard;
+    return !x->written || !consensus_is_fresh(s) || is_probe_due(s) || expects_failover(s) ||
+        !x->is_heard;
 }
 
 static void

@@ -13,6 +13,7 @@
  * may need another one to read the write that replaces a lost keepalive. */
 #define REPLY_MS 250
 #define RECONNECT_MS 3000 /* after a long break, TCP would notice late that the link is back */
+#define REFUSED_MS 30000  /* each login may cost a handshake, and a line in the audit log */
 
 static void
 keepalive_disconnect(struct other_sentinel *o)
@@ -35,8 +36,10 @@ keepalive_answered(void *other, const struct resp_value *reply)
 {
     struct other_sentinel *o = other;
     o->keepalive.was_counted = reply->type == RESP_BULK && strcmp(reply->text, o->id) == 0;
-    if (!o->keepalive.was_counted && reply->type != RESP_NULL)
-        keepalive_disconnect(o);
+    if (o->keepalive.was_counted || reply->type == RESP_NULL)
+        return;
+    keepalive_disconnect(o);
+    o->keepalive.next_ms = clock_ms() + REFUSED_MS;
 }
 
 static void
@@ -61,7 +64,7 @@ keepalive_send(struct sentinel *s, const char *stamp)
         const bool listens = o->stamp[0] && consensus_is_alive(s, o);
         if (!listens || is_overdue(o, RECONNECT_MS))
             keepalive_disconnect(o);
-        if (!listens || peer_pending(o->keepalive.peer) > 0)
+        if (!listens || peer_pending(o->keepalive.peer) > 0 || clock_ms() < o->keepalive.next_ms)
             continue;
         if (!o->keepalive.peer)
             keepalive_connect(s, o);

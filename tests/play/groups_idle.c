@@ -17,9 +17,10 @@
 #define STEP_MS 10
 #define NOTICED_MS 3500 /* three periods on the slowest clock */
 #define SETTLE_MS 6000
-#define QUIET_MS 45000   /* less than a minute on the fastest clock */
-#define REWRITE_MS 72000 /* more than one on the slowest */
-#define SPARE 3          /* a fourth sentinel, without an etcd member */
+#define QUIET_MS 45000
+#define QUIET_WRITES 12 /* one in five seconds, on the fastest clock */
+#define PROBE_MS 7500   /* five seconds and a period, on the slowest */
+#define SPARE 3         /* a fourth sentinel, without an etcd member */
 
 #define EXPECT(condition) cr_assert(condition, "seed %" PRIu64 ": %s", seed, #condition)
 
@@ -62,15 +63,25 @@ heartbeat_revision(int i)
     return revision;
 }
 
-/* Meanwhile no running sentinel may miss another. Returns how often the first one has written. */
+static int64_t
+newest_heartbeat(void)
+{
+    int64_t newest = 0;
+    for (int i = 0; i < SENTINELS; i++)
+        if (sentinel_runs[i] && heartbeat_revision(i) > newest)
+            newest = heartbeat_revision(i);
+    return newest;
+}
+
+/* Meanwhile no running sentinel may miss another. Returns how often they have written. */
 static unsigned
 run_watched(int64_t ms)
 {
     unsigned count = 0;
     for (; ms > 0; ms -= STEP_MS) {
-        const int64_t before = heartbeat_revision(0);
+        const int64_t before = newest_heartbeat();
         play_run_ms(STEP_MS);
-        count += heartbeat_revision(0) != before;
+        count += (unsigned)(newest_heartbeat() - before);
         for (int a = 0; a < SENTINELS; a++)
             for (int b = 0; b < SENTINELS; b++)
                 EXPECT(a == b || !sentinel_runs[a] || !sentinel_runs[b] || sees(a, b));
@@ -82,14 +93,14 @@ static void
 expect_quiet(void)
 {
     run_watched(SETTLE_MS);
-    EXPECT(run_watched(QUIET_MS) <= 1);
+    EXPECT(run_watched(QUIET_MS) <= QUIET_WRITES);
 }
 
-Test(groups_idle, a_sentinel_writes_once_a_minute)
+Test(groups_idle, the_group_writes_once_in_five_seconds)
 {
     while (next_group()) {
-        EXPECT(run_watched(QUIET_MS) <= 1);
-        EXPECT(run_watched(REWRITE_MS) >= 1);
+        EXPECT(run_watched(QUIET_MS) <= QUIET_WRITES);
+        EXPECT(run_watched(PROBE_MS) >= 1);
     }
 }
 
@@ -140,11 +151,11 @@ Test(groups_idle, a_sentinel_that_is_long_gone_causes_no_writes_and_may_return)
     }
 }
 
-Test(groups_idle, a_full_etcd_counts_as_silent_after_a_minute)
+Test(groups_idle, a_full_etcd_counts_as_silent_after_the_probes)
 {
     while (next_group()) {
         etcd_is_full = true;
-        play_run_ms(REWRITE_MS + NOTICED_MS);
+        play_run_ms(2 * PROBE_MS + NOTICED_MS);
         for (play_actor = 0; play_actor < FIRST_SENTINELS; play_actor++)
             EXPECT(!consensus_is_fresh(&sentinels[play_actor]));
         etcd_is_full = false;

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""test_idle_group.py - an idle group's etcd gets no writes, except a heartbeat a minute. Yet the
+"""test_idle_group.py - an idle group's etcd gets only one write in five seconds. Yet the
 sentinels miss a stopped or dead one after three seconds, and never one that runs, also if etcd
 changes its Raft leader or one of them has the previous release.
 
@@ -18,7 +18,7 @@ import released  # noqa: E402
 from cluster_nodes import process_of  # noqa: E402
 from own_sentinels import NAME, pods, primary_of, wait_until_ready  # noqa: E402
 
-QUIET_S = 10
+QUIET_S, QUIET_WRITES = 10, 3
 NOTICED_S = 3.5  # three periods, and the time to ask
 WATCHED_S = 8  # a sentinel logs +sdown after six periods
 STATUS = "/v3/maintenance/status"
@@ -66,17 +66,19 @@ def watch(group):
 
 
 def expect_quiet(group):
-    """Until etcd's log has not grown for QUIET_S."""
+    """Until etcd's log has grown by at most QUIET_WRITES in QUIET_S."""
     wait_until_all_seen(group)
     since = {}
 
     def is_quiet():
         time.sleep(0.2)
         expect_all_seen(group)
-        index = ask_etcd(group[0], STATUS, {})["raftIndex"]
-        return time.monotonic() - since.setdefault(index, time.monotonic()) > QUIET_S
+        index = int(ask_etcd(group[0], STATUS, {})["raftIndex"])
+        since.setdefault(index, time.monotonic())
+        first = min(seen for at, seen in since.items() if at >= index - QUIET_WRITES)
+        return time.monotonic() - first > QUIET_S
 
-    harness.wait_for("no writes", is_quiet, 9 * QUIET_S)
+    harness.wait_for("few writes", is_quiet, 9 * QUIET_S)
 
 
 def expect_missed(group, silent, since):
@@ -94,7 +96,7 @@ def ckquorum_waits_for_three_members(group):
     wait_until_ready(*group)
 
 
-def etcd_gets_no_writes(group):
+def etcd_gets_few_writes(group):
     primary_of(group)
     expect_quiet(group)
 
@@ -150,7 +152,7 @@ def main():
     with pods() as group:
         for case in (
             ckquorum_waits_for_three_members,
-            etcd_gets_no_writes,
+            etcd_gets_few_writes,
             a_keepalive_needs_the_stamp,
             a_new_raft_leader_hides_nobody,
             a_stopped_sentinel_is_missed,
