@@ -23,6 +23,7 @@
 
 #define FIRST_WAIT_MS 100 /* before another attempt; it doubles */
 #define LAST_WAIT_MS 2000
+#define LAST_COPY_WAIT_MS 60000 /* after copies in vain, for which the source may have forked */
 #define REVIEW_MS 5000
 #define SHOW_MS 60000 /* from one line of progress to the next */
 #define SHOW_BEHIND_MS 5000
@@ -284,9 +285,10 @@ static bool
 attempt_until_final(struct move *m)
 {
     char said[sizeof m->fault.text] = "";
-    for (int wait_ms = FIRST_WAIT_MS;; wait_ms = MIN(2 * wait_ms, LAST_WAIT_MS)) {
+    for (int wait_ms = FIRST_WAIT_MS;; wait_ms *= 2) {
         m->has_followed = false;
-        const bool is_switched = attempt(m);
+        const bool is_switched = attempt(m),
+                   is_in_vain = m->follow.has_snapshot && !m->has_followed;
         move_follow_close(&m->follow);
         move_side_close(&m->from);
         move_side_close(&m->to);
@@ -296,12 +298,13 @@ attempt_until_final(struct move *m)
         if (m->fault.kind == MOVE_FAULT_STALE) {
             m->is_stale = true;
             memcpy(m->stale, m->fault.text, sizeof m->stale);
-        } else if (m->has_followed || strcmp(said, m->fault.text) != 0) {
+        } else if (m->has_followed || is_in_vain || strcmp(said, m->fault.text) != 0) {
             plain_printf(stderr, "kvstash-cli: %s; trying again\n%s", m->fault.text,
                 m->is_decided ? DECIDED_NOTE : "");
             memcpy(said, m->fault.text, sizeof said);
         }
-        wait_ms = m->has_followed ? FIRST_WAIT_MS : wait_ms;
+        wait_ms = m->has_followed ? FIRST_WAIT_MS
+                                  : MIN(wait_ms, is_in_vain ? LAST_COPY_WAIT_MS : LAST_WAIT_MS);
         poll(NULL, 0, wait_ms);
     }
 }

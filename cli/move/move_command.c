@@ -272,6 +272,9 @@ take_write(struct route *r)
     /* Between two servers the keys do not matter, and finding some takes a question. */
     if (!has_cluster && !f->notes_keys && command_filter_knows_keys(&f->commands, r->item))
         return add_command(r);
+    /* A lost source could not answer the question for their keys. */
+    if (is(r->item, "flushall") || is(r->item, "flushdb") || is(r->item, "swapdb"))
+        return take_keyless(r);
     /* Each XREADGROUP causes an XGROUP, and the filter would ask the source for its key. */
     if (is(r->item, "xgroup") && r->item->argc > 2)
         note_key(r, r->item->argv[2]);

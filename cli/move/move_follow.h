@@ -56,6 +56,7 @@ struct move_follow {
     /* ---- own ---- */
     struct command_filter commands;
     struct move_payload payload;
+    bool has_snapshot;           /* some shard of the source has sent one */
     bool has_lost_stream;        /* between two commands, so the batch has no part of one */
     bool has_flushed;            /* the batch has a FLUSHDB */
     uint64_t unflushed_keys;     /* the most keys that the target has had before a recent FLUSHDB */

@@ -31,6 +31,7 @@ move_snapshots_receive(struct move_snapshots *s, struct move_follow *f)
             return move_fail(f->fault, MOVE_FAULT_FINAL, MOVE_NO_FILE, strerror(errno));
         if (!move_follow_sync(f, s->count - 1, file->fd))
             return false;
+        f->has_snapshot = true;
     }
     return true;
 }

@@ -16,6 +16,8 @@ from moving import Tool, Writers, single  # noqa: E402
 REDIS = "redis-server"
 REPLY_S = 10  # the tool waits so long for a reply
 CHANGE_STREAM = "--change-stream", "changes 0 n $ 1000"
+# For a cluster the tool asks the source for the keys of the second command.
+ASKS_FOR_KEYS = ("ZADD", "{z}a", 1, "m"), ("ZUNIONSTORE", "{z}b", 1, "{z}a")
 
 
 def has(server, *words, value):
@@ -427,6 +429,36 @@ def a_flush_that_the_tool_has_missed_is_noticed():
             has(new.servers[0], "LLEN", "jobs", value=1)
 
 
+def a_new_bitmap_hides_no_loss():
+    with single(REDIS) as old, single() as new, Tool(old, new) as tool:
+        bit = "SETBIT", "active", 10**7, 1
+        tool.says("following: ")
+        with old.servers[0].connect() as c:
+            c.pipeline([("RPUSH", "jobs", *(os.urandom(1000) for _ in range(2000))), bit])
+            has(new.servers[0], "GETBIT", *bit[1:3], value=1)
+            c.pipeline([("MULTI",), ("FLUSHALL",), ("RPUSH", "jobs", 1), bit, ("EXEC",)])
+        tool.ends(1, "less than a tenth")
+        assert new.servers[0].command("LLEN", "jobs") == 2000
+
+
+def copies_in_vain_become_rare():
+    """The target refuses the connection that would load them."""
+    source = single(REDIS, "--enable-debug-command", "yes", "--repl-diskless-sync-delay", 0)
+    with source as old, single(REDIS) as new, Tool(old, new, "--no-keep") as tool:
+        tool.says("following: ")
+        with new.servers[0].connect() as c:
+            harness.suspend(tool.process.pid)
+            assert c.command("CLIENT", "KILL", "TYPE", "normal") > 0
+            assert c.command("CONFIG", "SET", "maxclients", 2) == "OK"
+            assert old.servers[0].command("DEBUG", "CHANGE-REPL-ID") == "OK"
+            tool.process.send_signal(signal.SIGCONT)
+            times = []
+            while len(times) < 2 or times[-1] - times[-2] < 5:
+                assert len(times) < 9, tool.output()
+                tool.says("max number of clients")
+                times.append(time.monotonic())
+
+
 def equal_data_are_no_emptied_source(kind):
     """Redis packs them far better than kv-stash does."""
     writes = {"bitmap": ("SETBIT", "a", 200 * 10**6, 1), "list": ("RPUSH", "a", *[1] * 10**5)}
@@ -513,7 +545,8 @@ def the_last_writes_of_a_lost_source_arrive():
         has(new.servers[0], "GET", "n", value=b"0")  # Redis has begun its stream
         harness.suspend(tool.process.pid)
         with source.connect() as c:
-            assert c.pipeline([("INCR", "n")] * 2500)[-1] == 2500
+            half = [("INCR", "n")] * 1250
+            assert c.pipeline([*half, ("SWAPDB", 3, 4), *half])[-1] == 2500
         assert source.command("CONFIG", "SET", "shutdown-timeout", 0) == "OK"
         source.stop()
         tool.process.send_signal(signal.SIGCONT)
@@ -553,8 +586,8 @@ def whole_commands_before_a_broken_one_arrive():
 
 def a_full_source_is_tried_again(request):
     """It has reached maxclients just when the tool needs a further connection."""
-    with single(REDIS) as old, single() as new, old.servers[0].connect() as c:
-        target = new.servers[0]
+    with single(REDIS) as old, moving.kvstash_cluster(3) as new, old.servers[0].connect() as c:
+        target = moving.owner_of(new, 15495)  # the slot of "a"
 
         def fill():
             assert c.command("CONFIG", "SET", "maxclients", 1) == "OK"
@@ -566,7 +599,7 @@ def a_full_source_is_tried_again(request):
                 assert c.command("CLIENT", "KILL", "TYPE", "normal") > 0
             else:
                 fill()
-            assert c.pipeline([("SWAPDB", 1, 2), ("SET", "a", 1)]) == ["OK", "OK"]
+            assert c.pipeline([*ASKS_FOR_KEYS, ("SET", "a", 1)]) == [1, 1, "OK"]
             tool.says("trying again")
             none = b"rejected_connections:0"
             harness.wait_for("a refusal", lambda: none not in c.command("INFO"))
@@ -578,7 +611,7 @@ def a_full_source_is_tried_again(request):
 
 def a_busy_source_is_tried_again():
     """A slow script begins just when the tool asks for the keys of a command."""
-    with single(REDIS, "--busy-reply-threshold", 1) as old, single() as new:
+    with single(REDIS, "--busy-reply-threshold", 1) as old, moving.kvstash_cluster(3) as new:
         source = old.servers[0]
 
         def begin_script():
@@ -588,7 +621,7 @@ def a_busy_source_is_tried_again():
         with source.connect() as c, moving.Relay(old, b"GETKEYS", begin_script) as relay:
             with Tool(relay, new) as tool:
                 tool.says("following: ")
-                assert source.command("SWAPDB", 1, 2) == "OK"
+                assert [source.command(*words) for words in ASKS_FOR_KEYS] == [1, 1]
                 tool.says("trying again")
                 assert source.command("SCRIPT", "KILL") == "OK"
                 assert "refused COMMAND GETKEYS: BUSY" in tool.output()
@@ -996,6 +1029,8 @@ def main():
         (an_emptied_source_is_noticed, "WIPE"),
         (an_emptied_source_is_noticed, "FLUSHDB"),
         (a_flush_that_the_tool_has_missed_is_noticed,),
+        (a_new_bitmap_hides_no_loss,),
+        (copies_in_vain_become_rare,),
         (equal_data_are_no_emptied_source, "bitmap"),
         (equal_data_are_no_emptied_source, "list"),
         (the_tool_is_no_replica, None),
