@@ -285,7 +285,8 @@ static bool
 attempt_until_final(struct move *m)
 {
     char said[sizeof m->fault.text] = "";
-    for (int wait_ms = FIRST_WAIT_MS;; wait_ms *= 2) {
+    int copy_wait_ms = FIRST_WAIT_MS;
+    for (int wait_ms = FIRST_WAIT_MS;; wait_ms = MIN(2 * wait_ms, LAST_WAIT_MS)) {
         m->has_followed = false;
         const bool is_switched = attempt(m),
                    is_in_vain = m->follow.has_snapshot && !m->has_followed;
@@ -303,8 +304,10 @@ attempt_until_final(struct move *m)
                 m->is_decided ? DECIDED_NOTE : "");
             memcpy(said, m->fault.text, sizeof said);
         }
-        wait_ms = m->has_followed ? FIRST_WAIT_MS
-                                  : MIN(wait_ms, is_in_vain ? LAST_COPY_WAIT_MS : LAST_WAIT_MS);
+        if (m->has_followed)
+            wait_ms = copy_wait_ms = FIRST_WAIT_MS;
+        if (is_in_vain && !m->o->switches) /* a switch has only a minute */
+            wait_ms = copy_wait_ms = MIN(2 * copy_wait_ms, LAST_COPY_WAIT_MS);
         poll(NULL, 0, wait_ms);
     }
 }

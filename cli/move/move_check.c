@@ -150,16 +150,16 @@ move_check_not_halved(struct move_side *from, struct move_side *to, const uint64
     return ok;
 }
 
-/* One SETBIT makes the zeros of a bitmap again, so they prove no data. */
+/* One command makes the zeros of a bitmap or a filter again, so they prove no data. */
 static bool
 weigh_piece(void *arg, const struct rdb_piece *p)
 {
     uint64_t *bytes = arg;
-    const bool has_value = p->kind == RDB_PIECE_ELEMENT || p->kind == RDB_PIECE_SCORED ||
-        p->kind == RDB_PIECE_FIELD || p->kind == RDB_PIECE_INDEXED ||
+    const bool has_value = p->kind == RDB_PIECE_STRING || p->kind == RDB_PIECE_ELEMENT ||
+        p->kind == RDB_PIECE_SCORED || p->kind == RDB_PIECE_FIELD || p->kind == RDB_PIECE_INDEXED ||
         (p->kind == RDB_PIECE_PART && p->part == RDB_MODULE_STRING);
-    *bytes += 1 + (has_value ? p->value.len : 0) + (p->kind == RDB_PIECE_FIELD ? p->name.len : 0);
-    for (size_t i = 0; p->kind == RDB_PIECE_STRING && i < p->value.len; i++)
+    *bytes += 1 + (p->kind == RDB_PIECE_FIELD ? p->name.len : 0);
+    for (size_t i = 0; has_value && i < p->value.len; i++)
         *bytes += rdb_string_bytes(&p->value)[i] != 0;
     return true;
 }

@@ -59,15 +59,10 @@ is_still_empty(struct copy *c)
                 move_side_keys(c->to)));
 }
 
+/* It compares the unpacked contents, because servers pack the same data very differently. Only if it
+ * cannot read a file do the files' sizes count. */
 static bool
-has_shrunk(uint64_t bytes, uint64_t former_bytes)
-{
-    return former_bytes > bytes * SHRINK_MAX + SMALL_BYTES;
-}
-
-/* Also true if a file cannot be read. */
-static bool
-have_contents_shrunk(struct copy *c, const char *kept)
+have_contents_shrunk(struct copy *c, const char *kept, uint64_t kept_size)
 {
     char error[SOURCE_ERROR_MAX];
     uint64_t bytes, former_bytes;
@@ -77,18 +72,17 @@ have_contents_shrunk(struct copy *c, const char *kept)
         move_check_weigh(former, &former_bytes);
     source_close(now);
     source_close(former);
-    return !are_read || has_shrunk(bytes, former_bytes);
+    return are_read ? former_bytes > bytes * SHRINK_MAX : kept_size > c->loaded->total * SHRINK_MAX;
 }
 
-/* Clients of an emptied source soon make its few keys again, such as queues. So the sizes count too.
- * Those of the files cost nothing, but Redis may pack a list or a bitmap a hundred times better. */
+/* Clients of an emptied source soon make its few keys again, such as queues. So the sizes count too. */
 static bool
 is_large_enough(struct copy *c)
 {
     const char *kept = c->to->servers.kept;
     struct stat file;
-    if (!kept[0] || stat(kept, &file) != 0 ||
-        !has_shrunk(c->loaded->total, (uint64_t)file.st_size) || !have_contents_shrunk(c, kept))
+    if (!kept[0] || stat(kept, &file) != 0 || (uint64_t)file.st_size <= SMALL_BYTES ||
+        !have_contents_shrunk(c, kept, (uint64_t)file.st_size))
         return true;
     if (unlink(kept) == 0) /* each restart of a service would leave another one */
         plain_printf(stderr, "%s is deleted again; the target keeps its data\n", kept);

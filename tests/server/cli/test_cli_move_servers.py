@@ -2,6 +2,7 @@
 """kvstash-cli move between single servers: the copy, the stream, the checks, the switch."""
 import contextlib
 import os
+import random
 import signal
 import subprocess
 import sys
@@ -429,16 +430,24 @@ def a_flush_that_the_tool_has_missed_is_noticed():
             has(new.servers[0], "LLEN", "jobs", value=1)
 
 
-def a_new_bitmap_hides_no_loss():
-    with single(REDIS) as old, single() as new, Tool(old, new) as tool:
-        bit = "SETBIT", "active", 10**7, 1
-        tool.says("following: ")
-        with old.servers[0].connect() as c:
-            c.pipeline([("RPUSH", "jobs", *(os.urandom(1000) for _ in range(2000))), bit])
-            has(new.servers[0], "GETBIT", *bit[1:3], value=1)
-            c.pipeline([("MULTI",), ("FLUSHALL",), ("RPUSH", "jobs", 1), bit, ("EXEC",)])
-        tool.ends(1, "less than a tenth")
-        assert new.servers[0].command("LLEN", "jobs") == 2000
+def zeros_hide_no_loss(kind):
+    """The clients of an emptied source make their keys again."""
+    jobs = "RPUSH", "jobs", *(os.urandom(1000) for _ in range(2000))
+    bits = [("SETBIT", "paid", n, 1) for n in random.sample(range(10**8), 30000)]
+    bit, bloom = ("SETBIT", "active", 10**7, 1), ("BF.RESERVE", "seen", 0.01, 10**6)
+    before, after = {
+        "bitmap": ([jobs, bit], [("RPUSH", "jobs", 1), bit]),
+        "filter": ([jobs, bloom], [("RPUSH", "jobs", 1), bloom]),
+        "sparse": (bits, [("SETBIT", "paid", 5, 1)]),
+    }[kind]
+    with single() as old, single() as new, old.servers[0].connect() as c:
+        c.pipeline(before)
+        with Tool(old, new) as tool:
+            tool.says("following: ")
+            contents = new.servers[0].command("DUMP", before[0][1])
+            c.pipeline([("MULTI",), ("FLUSHALL",), *after, ("EXEC",)])
+            tool.ends(1, "less than a tenth")
+        assert new.servers[0].command("DUMP", before[0][1]) == contents
 
 
 def copies_in_vain_become_rare():
@@ -1029,7 +1038,9 @@ def main():
         (an_emptied_source_is_noticed, "WIPE"),
         (an_emptied_source_is_noticed, "FLUSHDB"),
         (a_flush_that_the_tool_has_missed_is_noticed,),
-        (a_new_bitmap_hides_no_loss,),
+        (zeros_hide_no_loss, "bitmap"),
+        (zeros_hide_no_loss, "filter"),
+        (zeros_hide_no_loss, "sparse"),
         (copies_in_vain_become_rare,),
         (equal_data_are_no_emptied_source, "bitmap"),
         (equal_data_are_no_emptied_source, "list"),
