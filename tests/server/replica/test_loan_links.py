@@ -4,7 +4,9 @@ input, after the deaths of the owners, and without descriptors or memory. In mos
 the replica, and stops the replicator so that the loan lasts."""
 import contextlib
 import os
+import pathlib
 import random
+import re
 import resource
 import signal
 import sys
@@ -14,6 +16,7 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import counts  # noqa: E402
 import harness  # noqa: E402
 import loans  # noqa: E402
+import workers  # noqa: E402
 
 LOAN_INPUT_BYTES = 2048
 
@@ -34,18 +37,23 @@ def come_back(primary, link):
     primary.expect_reconnects(1)
 
 
+def is_woken(pid):
+    """Has an eventfd of its loop a count? An earlier wake-up may be pending, and saves the next."""
+    infos = {p.name: p.read_text() for p in pathlib.Path(f"/proc/{pid}/fdinfo").iterdir()}
+    watched = re.findall(r"^tfd: +(\d+)", "".join(infos.values()), re.M)
+    return any(re.search(r"eventfd-count: +[1-9a-f]", infos[fd]) for fd in watched)
+
+
 @contextlib.contextmanager
 def unanswered(primary, link):
     """A write waits for its acknowledgement. The block ends when a worker has returned the link."""
     worker = primary.pid("worker0")
-    with primary.loan_out():
+    with primary.loan_out() as replicator:
         link.answers, asked = False, link.asked
         primary.victim.send()
         harness.wait_for("the write", lambda: link.asked > asked and harness.is_in_wait(worker))
-        wakes = [(p, counts.field(p, "io", "syscw")) for p in (worker, primary.pid("worker1"))]
         yield
-        harness.wait_for("a worker wakes the replicator",
-                         lambda: any(counts.field(pid, "io", "syscw") > n for pid, n in wakes), 30)
+        harness.wait_for("the replicator is woken", lambda: is_woken(replicator), 30)
 
 
 def an_acknowledgement_comes_in_two_parts(primary, link):
@@ -203,6 +211,11 @@ def a_worker_has_no_free_descriptor(primary, link):
     worker, replicator = primary.pid("worker0"), primary.pid("replicator")
     link.hang_up()
     come_back(primary, link)
+    # The worker that got PSYNC renews its epoll at the link's next input, which needs a descriptor.
+    harness.stop_at_rest(replicator)
+    link.c.send_raw(link.ack())
+    assert [primary.victim.c.command("PING") for _ in range(2)] == ["PONG"] * 2
+    os.kill(replicator, signal.SIGCONT)
     limits = resource.prlimit(worker, resource.RLIMIT_NOFILE)
     resource.prlimit(worker, resource.RLIMIT_NOFILE, (3, limits[1]))
     before = counts.wakeups(replicator)
@@ -246,6 +259,27 @@ def the_region_is_full():
             primary.check()
 
 
+def the_copies_leave_room_for_all_clients():
+    """The limit of open files decides maxclients here, and each worker has copies of four links."""
+    server = harness.Kvstash(*loans.PATIENT, workers=16)
+    arguments = server.arguments
+    server.arguments = lambda: ["sh", "-c", 'ulimit -n 900 && exec "$@"', "sh"] + arguments()
+    with server, contextlib.ExitStack() as stack:
+        links = [loans.Link(server) for _ in range(4)]
+        clients = server.connect_all()
+        for c in clients:
+            assert c.pipeline([("SET", "a", 1), ("WAIT", 4, 0)] * 5) == ["OK", 4] * 5
+        first = clients[0]
+        most = int(first.command("CONFIG", "GET", "maxclients")[1])
+        clients += [server.connect() for _ in range(most - len(clients) - len(links) - 2)]
+        for c in clients:
+            stack.callback(c.close)
+        os.kill(workers.of(first, 0)[0], signal.SIGKILL)
+        assert all(c.command("PING") == "PONG" for c in clients)
+        for link in links:
+            link.hang_up()
+
+
 def main():
     if not loans.COUNTS_CALLS:
         raise harness.Skip("the kernel does not count system calls")
@@ -259,6 +293,7 @@ def main():
                      a_death_with_a_new_copy_leaves_the_link, a_worker_has_no_free_descriptor):
             harness.case(case, *both)
     harness.case(the_region_is_full)
+    harness.case(the_copies_leave_room_for_all_clients)
 
 
 harness.run(main)
