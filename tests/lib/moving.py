@@ -555,6 +555,8 @@ def await_owner(side, slot, new):
         harness.wait_for("the new owner", lambda: all(map(knows, side.primaries())))
     except AssertionError:
         print("its slot moves:", new.command("CLUSTER", "MIGRATION", "STATUS", "ALL"), flush=True)
+        for node in dict.fromkeys([new, *side.primaries()]):
+            print("the map at %d:\n%s" % (node.port, node.command("CLUSTER", "NODES").decode()))
         raise
 
 

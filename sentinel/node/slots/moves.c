@@ -30,7 +30,7 @@
 #define KEPT 32u /* moves that have ended */
 #define RETRIES_MAX 5u
 #define RETRY_MS 2000
-#define STOP_MS 2000        /* then the program of a move that is over is killed */
+#define STOP_MS 2000        /* then the program of an attempt that is over is killed */
 #define SAVED_MS 100        /* between two checks whether the owner has saved */
 #define REPORT_MS 200       /* between two reports to the source's agent */
 #define REPORT_END_MS 60000 /* a move's end is reported for so long at most */
@@ -43,7 +43,7 @@ struct slot_move {
     char from[SENTINEL_ID + 1]; /* the group that has the slots */
     int64_t handover_ms;        /* since when clients wait; all times here are monotonic */
     int64_t not_before_ms;
-    int64_t over_ms;           /* when it ended */
+    int64_t over_ms;           /* when its last attempt ended */
     int64_t near_ms;           /* since when the program waits for `go`; 0: it does not */
     int64_t reported_ms;       /* when the last report went to the source */
     enum moves_state reported; /* the state in that report */
@@ -94,6 +94,12 @@ end_move(struct slot_move *m, enum moves_state state)
 
 /* ---- the program ----------------------------------------------------------------------------- */
 
+static bool
+has_attempt(const struct slot_move *m)
+{
+    return m->status.state != MOVES_WAITS && !is_over(m);
+}
+
 /* After RETRIES_MAX retries the move fails. */
 static void
 try_again(struct slot_move *m)
@@ -102,12 +108,15 @@ try_again(struct slot_move *m)
         end_move(m, MOVES_FAILED);
         return;
     }
+    log_notice(
+        "importing slots from %.8s will be tried again: %s", m->status.source, m->status.why);
     m->status.retries++;
     m->near_ms = 0;
     m->awaits_receipt = false;
     m->status.left = 0;
     moves_set_state(&m->status, MOVES_WAITS);
-    m->not_before_ms = clock_ms() + RETRY_MS;
+    m->over_ms = clock_ms();
+    m->not_before_ms = m->over_ms + RETRY_MS;
 }
 
 static void
@@ -115,7 +124,7 @@ program_ended(void *arg, const char *why)
 {
     struct slot_move *m = arg;
     m->sentinel->node->moves->must_revoke |= why != NULL;
-    if (is_over(m))
+    if (!has_attempt(m))
         return; /* the reason is known, and the program would only repeat it */
     if (why)
         moves_set_error(&m->status, "%s", why);
@@ -145,15 +154,8 @@ revoke_writes(struct sentinel *s)
     peer_ask(own_server, writes_revoked, all, "KVSTASH", "FILL", "REVOKE", NULL);
 }
 
-/* A shard's epoch rises at a failover, and also when it gets a new replica. */
-static bool
-has_new_epoch(const struct slot_move *m)
-{
-    const struct sentinel *s = m->sentinel;
-    return node_epoch_of(s, m->from) != m->epoch ||
-        node_epoch_of(s, node_own_group(s)) != m->own_epoch;
-}
-
+/* Ordinary events void a handover too: a new replica raises its shard's epoch, and any node that
+ * joins or restarts raises the fencing counter. */
 static const char *
 assign_slots(struct sentinel *s, struct stored_map *r, void *arg)
 {
@@ -193,12 +195,7 @@ slots_assigned(struct sentinel *s, void *arg, const char *wrong)
     if (wrong) {
         moves_program_send_last(&m->program, m->proposed ? "" : "stop\n");
         moves_set_error(&m->status, "%s", wrong);
-        if (m->proposed || !has_new_epoch(m))
-            end_move(m, MOVES_FAILED);
-        else if (m->program.pid)
-            moves_set_state(&m->status, MOVES_PAUSES); /* program_ended tries again */
-        else
-            try_again(m);
+        try_again(m);
         return;
     }
     moves_set_state(&m->status, MOVES_SENDS_MAP);
@@ -346,7 +343,10 @@ start(struct slot_move *m, const struct stored_node *source)
 /* ---- beginning and ending moves -------------------------------------------------------------- */
 
 /* Records the slots as leftovers before the first key arrives, so that after a crash the next agent
- * knows which keys to delete (moves_cleanup.h). */
+ * knows which keys to delete (moves_cleanup.h).
+ *
+ * The program begins by deleting the last attempt's copy. So the same transaction ensures that etcd
+ * has not given the slots to this group after all, and never will for that attempt. */
 static const char *
 record_leftovers(struct sentinel *s, struct stored_map *r, void *arg)
 {
@@ -356,10 +356,21 @@ record_leftovers(struct sentinel *s, struct stored_map *r, void *arg)
         /* the cleanup would delete keys that came by MIGRATE */
         if (stored_map_migrates_to(r, slot))
             return "some of the slots are now being migrated key by key";
-        if (stored_map_owner(r, slot) && !stored_map_is_owner(r, slot, own))
-            stored_map_add_leftover(r, own, (unsigned)slot);
+        if (!stored_map_is_owner(r, slot, m->from))
+            return "the slots have another owner now";
+        stored_map_add_leftover(r, own, (unsigned)slot);
     }
+    r->fence += m->proposed;
     return stored_map_find(r, s->id) ? NULL : "this node is no longer a member of the cluster";
+}
+
+/* Has etcd committed the last attempt's transaction, whose answer was lost? */
+static bool
+was_assigned(const struct slot_move *m)
+{
+    const struct sentinel *s = m->sentinel;
+    const int first = slot_set_next(&m->status.slots, -1);
+    return m->proposed && stored_map_is_owner(&s->node->map, first, node_own_group(s));
 }
 
 static void
@@ -368,6 +379,11 @@ leftovers_recorded(struct sentinel *s, void *arg, const char *wrong)
     struct slot_move *m = arg;
     const struct stored_node *source = stored_map_find(&s->node->map, m->status.source);
     m->notes = false;
+    if (was_assigned(m)) {
+        end_move(m, MOVES_DONE);
+        return;
+    }
+    m->proposed &= wrong != NULL;
     for (int slot = -1; !wrong && (slot = slot_set_next(&m->status.slots, slot)) >= 0;)
         imports_drop(s, slot); /* else copies of a broken move would stay */
     if (is_over(m) || (!wrong && source && start(m, source)))
@@ -725,12 +741,11 @@ moves_turn(struct sentinel *s)
         try_handover(m);
         if (m->status.state == MOVES_SENDS_MAP && own_server_has_map(s, m->version))
             finish_move(m);
-        if (is_over(m) && clock_ms() - m->over_ms > STOP_MS)
+        if (!has_attempt(m) && clock_ms() - m->over_ms > STOP_MS)
             moves_program_signal(&m->program, SIGKILL); /* it waits for a server that hangs */
         /* clients wait: run a turn after each event */
         s->hurries |= m->status.state == MOVES_SENDS_MAP;
-        runs |= m->program.pid != 0 || m->notes ||
-            (m->status.state > MOVES_WAITS && m->status.state < MOVES_DONE);
+        runs |= m->program.pid != 0 || m->notes || has_attempt(m);
         if (m->status.state == MOVES_WAITS && clock_ms() >= m->not_before_ms)
             next = m; /* the oldest */
         report_to_source(m);

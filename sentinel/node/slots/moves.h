@@ -7,7 +7,7 @@
  *     3. this node's server gets the new map, and the source redirects the paused clients here
  *
  * One move runs at a time, and the others wait. The agent retries a move a few times if its
- * copying fails, or if the epoch of either shard rises during the handover.
+ * copying or its handover fails.
  *
  * The source's agent gets progress reports, and may request or cancel a move (moves_export.h). Each
  * node deletes the keys that a move leaves on it (moves_cleanup.h).

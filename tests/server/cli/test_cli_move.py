@@ -285,6 +285,8 @@ def a_shard_comes_and_goes():
             line = re.sub(r"10\.0\.0\.(\d:\d+)", lambda found: nodes[found[1]].at, line)
             done = subprocess.run(line, shell=True, capture_output=True, text=True, check=False)
             assert done.returncode == 0 and "ERR" not in done.stdout, done
+            if " import " in line:  # redis-cli prints TRYAGAIN and other errors like any reply
+                assert re.fullmatch(r"[0-9a-f]{40}\n", done.stdout), done
 
         moving.fill(old, FILLED)
         with Writers(old) as writers, Tool(old, new, "--no-keep") as tool:

@@ -1,9 +1,11 @@
 #!/usr/bin/python3
 """quick_migrateslots.py - CLUSTER MIGRATESLOTS, GETSLOTMIGRATIONS and CANCELSLOTMIGRATIONS as
 Valkey 9 has them; CLUSTER MIGRATION sees the same moves, at both nodes. Errors are Valkey's. Last,
-a move comes too late."""
+handovers fail, and the agent tries them again."""
+import contextlib
 import os
 import shutil
+import signal
 import sys
 import tempfile
 import time
@@ -22,10 +24,12 @@ NO_LINE = "ERR Invalid slot migration status line"
 MEMBER = "is a member of a cluster"  # until then a new agent takes no slots
 NOBODY = "0123456789" * 4
 PROGRAMS = "kvstash", "kvstash-sentinel", "kvstash-cli"
+# These stand in for kvstash-cli once, and put the real program back.
 LATE = """#!/bin/sh
 echo copied 1
 echo near
 read answer
+mv "$0.real" "$0"
 sleep 5 # more than MOVES_CONSENT_MS
 echo ready
 read answer
@@ -33,17 +37,15 @@ echo "$answer" >"${0%/*}/heard"
 echo "kvstash-cli: something else" >&2
 exit 1
 """
-# Runs once: it holds the handover until the test removes its file, and puts the real program back.
+# This one runs the real program, but holds its word "ready" until the test removes a file.
 HELD = """#!/bin/sh
-echo copied 1
-echo near
-read answer
 mv "$0.real" "$0"
-touch "$0.held"
-while [ -e "$0.held" ]; do sleep 0.05; done
-echo ready
-read answer
-exit 1
+"$0" "$@" | while read line; do
+    [ "$line" = ready ] && touch "$0.held"
+    while [ -e "$0.held" ]; do sleep 0.05; done
+    echo "$line"
+    [ "$line" = ready ] && touch "$0.ready"
+done
 """
 
 
@@ -215,6 +217,17 @@ def is_agent(pid):
         return b" agent" in f.read().replace(b"\0", b" ")
 
 
+def processes_of(node, program):
+    found, parents = [], [node.process.pid]
+    while parents:
+        pid = parents.pop()
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # it has just ended
+            parents += harness.children_of(pid)
+            if os.path.basename(os.readlink("/proc/%d/exe" % pid)) == program:
+                found.append(pid)
+    return found
+
+
 def kill_agent(node):
     """Returns where the log goes on with the next one."""
     [agent] = [p for p in harness.children_of(node.process.pid) if is_agent(p)]
@@ -259,54 +272,110 @@ def silent(one, two):
 
 
 def play_program(folder, text):
+    os.link(folder + "/kvstash-cli", folder + "/kvstash-cli.real")
     with open(folder + "/new", "w", encoding="ascii") as f:
         f.write(text)
     os.chmod(f.name, 0o755)
     os.rename(f.name, folder + "/kvstash-cli")
 
 
-def a_replica_joins_in_the_handover(c, source, target, joined, folder):
-    """That raises the epoch of its shard, so the handover is void. The agent tries again."""
-    program = folder + "/kvstash-cli"
-    replica = c.enter_context(cluster.Node())
-    c.nodes.append(replica)
-    c.cli("add-node", replica.at, source.at)
-    harness.wait_for("it knows the shard", lambda: joined.id() in replica.nodes())
-    os.link(program, program + ".real")
-    play_program(folder, HELD)
-    slot = min(source.slots())
-    move = target.command("CLUSTER", "MIGRATION", "IMPORT", slot, slot).decode()
-    harness.wait_for("the handover", lambda: os.path.exists(program + ".held"))
-    epoch = target.nodes()[joined.id()][5]
-    assert replica.command("CLUSTER", "REPLICATE", joined.id()) == "OK"
-    harness.wait_for("a new epoch", lambda: target.nodes()[joined.id()][5] != epoch)
-    os.unlink(program + ".held")
-
+def outcome(target, move):
     def facts():
         return told(target, "MIGRATION", "STATUS", "ID", move)[0]
 
     harness.wait_for("the end", lambda: facts()["state"] in ("completed", "failed"))
-    assert facts()["state"] == "completed" and slot in target.slots(), facts()
+    return facts()
+
+
+@contextlib.contextmanager
+def stopped(program, *nodes):
+    pids = [pid for node in nodes for pid in processes_of(node, program)]
+    assert pids, program
+    for pid in pids:
+        os.kill(pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        for pid in pids:
+            os.kill(pid, signal.SIGCONT)
+
+
+@contextlib.contextmanager
+def held_handover(source, target, folder):
+    """The block runs in a handover, and gets the function that lets the program go on. Whatever it
+    does, the move must complete, with its key."""
+    program, slot = folder + "/kvstash-cli", min(source.slots())
+
+    def release():
+        os.unlink(program + ".held")
+        harness.wait_for("the program is ready", lambda: os.path.exists(program + ".ready"))
+        os.unlink(program + ".ready")
+
+    key = next(str(n) for n in range(1 << 30) if cluster.slot_of(str(n)) == slot)
+    harness.wait_for("the source serves", lambda: source.command("SET", key, "kept") == "OK")
+    play_program(folder, HELD)
+    move = target.command("CLUSTER", "MIGRATION", "IMPORT", slot, slot).decode()
+    harness.wait_for("the handover", lambda: os.path.exists(program + ".held"))
+    yield release
+    facts = outcome(target, move)
+    assert facts["state"] == "completed" and slot in target.slots(), facts
+    harness.wait_for("the key", lambda: target.command("GET", key) == b"kept")
+    harness.wait_for("the source knows", lambda: slot not in source.slots())
+
+
+def add_node(c):
+    new = c.enter_context(cluster.Node())
+    c.cli("add-node", new.at, c.nodes[0].at)
+    c.nodes.append(new)
+    harness.wait_for("they have met", lambda: all(len(n.nodes()) == len(c.nodes) for n in c.nodes))
+    return new
+
+
+def replicate(replica, primary, witness):
+    """Until the witness knows the shard's new epoch."""
+    epoch = witness.nodes()[primary.id()][5]
+    assert replica.command("CLUSTER", "REPLICATE", primary.id()) == "OK"
+    harness.wait_for("a new epoch", lambda: witness.nodes()[primary.id()][5] != epoch)
+
+
+def nodes_join_in_the_handover(c, source, target, folder):
+    """A new node raises the fencing counter, and a new replica the epoch of its shard. Either voids
+    the handover, so the agent moves the slot again."""
+    with held_handover(source, target, folder) as release:
+        replica = add_node(c)
+        release()
+    with held_handover(source, target, folder) as release:
+        replicate(replica, target, witness=target)
+        release()
+    # The agent learns of this epoch only when etcd refuses its transaction.
+    replica = add_node(c)
+    with held_handover(source, target, folder) as release, stopped("kvstash-sentinel", target):
+        replicate(replica, source, witness=source)
+        release()
+
+
+def the_answer_is_lost(c, source, target, folder):
+    """etcd assigns the slot, but the agent has given up before it reads the answer. The next
+    attempt must not delete the keys."""
+    with held_handover(source, target, folder) as release, contextlib.ExitStack() as stack:
+        with stopped("etcd", *(n for n in c.nodes if n is not target)):  # its own takes the request
+            release()
+            migrations(target)  # the agent has had a turn
+            stack.enter_context(stopped("kvstash-sentinel", target))
+        time.sleep(5.1)  # more than PATIENCE_MS of map_edit.c
 
 
 def late(one, two, folder):
     """Slots have all their keys at the new node, but too late to change hands: the program that
     brought them, which the test plays, hears that they stay. So the old node serves them again at
-    once, and the copy goes."""
+    once, until the next attempt."""
     play_program(folder, LATE)
-    slot = min(one.slots())
-    move = two.command("CLUSTER", "MIGRATION", "IMPORT", slot, slot).decode()
-
-    def facts():
-        return told(two, "MIGRATION", "STATUS", "ID", move)[0]
-
-    harness.wait_for("the end", lambda: facts()["state"] == "failed")
-    heard = folder + "/heard"
-    harness.wait_for("the answer", lambda: os.path.exists(heard) and os.stat(heard).st_size)
-    with open(heard, encoding="ascii") as f:
+    slot, since = min(one.slots()), len(two.read_log())
+    facts = outcome(two, two.command("CLUSTER", "MIGRATION", "IMPORT", slot, slot).decode())
+    with open(folder + "/heard", encoding="ascii") as f:
         assert f.read() == "stop\n"
-    assert facts()["last_error"].startswith("ERR the slot handover expired"), facts()
-    assert slot in one.slots()
+    two.expect_logged("tried again: ERR the slot handover expired", since)
+    assert facts["state"] == "completed" and facts["retries"] > 0 and slot in two.slots(), facts
 
 
 def main():
@@ -326,9 +395,9 @@ def main():
             imported(one, two)
             silent(one, two)
             broken_off(one, two)
-            for joined in one, two:
-                a_replica_joins_in_the_handover(c, one, two, joined, folder)
+            nodes_join_in_the_handover(c, one, two, folder)
             late(one, two, folder)
+            the_answer_is_lost(c, one, two, folder)
 
 
 harness.run(main)
