@@ -25,7 +25,6 @@
 #include "lib/base/log/log.h"
 #include "master/start/budget.h"
 #include "master/start/hugetlb.h"
-#include "replication/replica/loans.h"
 #include "runtime/server/control.h"
 #include "runtime/config/param_doubt.h"
 #include "shm/alloc/shm_back.h"
@@ -418,11 +417,10 @@ limits_let_share(const struct settings *s)
     return settings_number(s, PARAM_WORKERS) <= limits_sharing_workers(s);
 }
 
-/* In a shared table each worker may also have its copies of the replicas' sockets. */
 uint32_t
 limits_own_descriptors(const struct settings *s)
 {
-    return own_descriptors(s, (uint32_t)settings_number(s, PARAM_WORKERS), limits_let_share(s) ? DESCRIPTORS_WORKER + LOAN_LINKS : DESCRIPTORS_APART);
+    return own_descriptors(s, (uint32_t)settings_number(s, PARAM_WORKERS), limits_let_share(s) ? DESCRIPTORS_WORKER : DESCRIPTORS_APART);
 }
 
 static void

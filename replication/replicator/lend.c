@@ -1,6 +1,7 @@
 /* lend.c - see lend.h. */
 #include "replication/replicator/lend.h"
 
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -80,6 +81,9 @@ share_sockets(struct replicator *r)
 void
 lend_open(struct replicator *r)
 {
+    struct rlimit files = {0};
+    getrlimit(RLIMIT_NOFILE, &files);
+    r->lend.descriptors = files.rlim_cur;
     ev_init(&r->lend.term, on_term);
     loans_take_back(&r->engine, &loans_of(r)->links_lent);
     r->lend.pushes = atomic_load(&loans_of(r)->pushes);
@@ -99,6 +103,19 @@ do_workers_push(struct replicator *r)
         r->lend.pushed_ns = now;
     r->lend.pushes = pushes;
     return now - r->lend.pushed_ns < TERM_NS;
+}
+
+/* The workers' copies must not take the descriptors of clients, or of a dead worker's successor.
+ * When maxclients rises too far, a new message makes the workers close them. */
+static bool
+has_room_for_copies(struct replicator *r)
+{
+    const struct control_sh *c = r->engine.control;
+    const uint64_t needed = (uint64_t)config_number(&r->engine, PARAM_MAXCLIENTS) + c->descriptors +
+        (uint64_t)c->workers * LOAN_LINKS;
+    const bool has_room = needed <= r->lend.descriptors;
+    r->lend.is_outdated |= r->lend.has_message && r->lend.had_room && !has_room;
+    return r->lend.had_room = has_room;
 }
 
 /* A handover, a shutdown or a first lease must not wait for the end of a loan. */
@@ -166,7 +183,9 @@ lend_links(struct replicator *r)
 {
     struct loans_sh *l = loans_of(r);
     struct downstream *links[LOAN_LINKS];
-    unsigned n = r->replicas && do_workers_push(r) && !awaits_acks(r) ? find_links(r, links) : 0;
+    const bool may_lend = r->replicas && has_room_for_copies(r) && do_workers_push(r) &&
+        !awaits_acks(r);
+    unsigned n = may_lend ? find_links(r, links) : 0;
     for (unsigned i = 0; i < n; i++) {
         r->lend.is_outdated |= !links[i]->is_shared;
         links[i]->is_shared = true;

@@ -3,7 +3,7 @@
  *
  * It lends all online links or none, and only while workers feed the stream. It keeps them while
  * one has TLS, lags, or belongs to a tool, and while this process waits for an acknowledgement
- * itself, as in a handover.
+ * itself, as in a handover. It also keeps them if maxclients needs nearly all descriptors.
  *
  * Process: replicator. Locks: STREAM, for a moment. Crash: the successor ends the connections,
  * and the replicas reconnect.
@@ -18,13 +18,15 @@
 struct replicator;
 
 struct lend {
-    unsigned lent;     /* how many links the workers have */
-    bool has_message;  /* with the sockets (loans.h) */
-    bool is_outdated;  /* that message lacks a link, or has one that has ended */
-    bool is_returned;  /* a worker has returned the last loan early */
-    uint64_t pushes;   /* loans_sh's, */
-    int64_t pushed_ns; /* and when this process last found that changed */
-    ev_timer term;     /* ends a loan */
+    unsigned lent;        /* how many links the workers have */
+    bool has_message;     /* with the sockets (loans.h) */
+    bool is_outdated;     /* that message lacks a link, or has one that has ended */
+    bool is_returned;     /* a worker has returned the last loan early */
+    uint64_t descriptors; /* the limit of open files */
+    bool had_room;        /* within that, at the last turn */
+    uint64_t pushes;      /* loans_sh's, */
+    int64_t pushed_ns;    /* and when this process last found that changed */
+    ev_timer term;        /* ends a loan */
 };
 
 /* Ends the loan and the connections of a dead replicator. Call it before any other use of the links' entries. */

@@ -166,8 +166,7 @@ class Node(harness.Kvstash):
 
 
 def import_slots(target, first, last):
-    """By CLUSTER MIGRATION. A move fails if a busy machine delays its handover for seconds: then
-    it is ordered again."""
+    """By CLUSTER MIGRATION. A move that has used up its own retries is ordered again."""
     wanted = set(range(first, last + 1))
 
     def has_them():

@@ -259,18 +259,23 @@ def the_region_is_full():
             primary.check()
 
 
-def the_copies_leave_room_for_all_clients():
-    """The limit of open files decides maxclients here, and each worker has copies of four links."""
+def the_copies_leave_room_for_all_clients(at_first):
+    """The limit of open files decides maxclients, from the start or after the workers have got
+    copies of four links."""
     server = harness.Kvstash(*loans.PATIENT, workers=16)
     arguments = server.arguments
     server.arguments = lambda: ["sh", "-c", 'ulimit -n 900 && exec "$@"', "sh"] + arguments()
     with server, contextlib.ExitStack() as stack:
         links = [loans.Link(server) for _ in range(4)]
         clients = server.connect_all()
-        for c in clients:
-            assert c.pipeline([("SET", "a", 1), ("WAIT", 4, 0)] * 5) == ["OK", 4] * 5
         first = clients[0]
         most = int(first.command("CONFIG", "GET", "maxclients")[1])
+        assert first.command("CONFIG", "SET", "maxclients", at_first or most) == "OK"
+        for c in clients:
+            assert c.pipeline([("SET", "a", 1), ("WAIT", 4, 0)] * 5) == ["OK", 4] * 5
+        assert first.command("CONFIG", "SET", "maxclients", most) == "OK"
+        for c in clients:
+            assert c.pipeline([("SET", "a", 1), ("WAIT", 4, 0)] * 2) == ["OK", 4] * 2
         clients += [server.connect() for _ in range(most - len(clients) - len(links) - 2)]
         for c in clients:
             stack.callback(c.close)
@@ -293,7 +298,8 @@ def main():
                      a_death_with_a_new_copy_leaves_the_link, a_worker_has_no_free_descriptor):
             harness.case(case, *both)
     harness.case(the_region_is_full)
-    harness.case(the_copies_leave_room_for_all_clients)
+    for at_first in None, 100:
+        harness.case(the_copies_leave_room_for_all_clients, at_first)
 
 
 harness.run(main)
