@@ -19,7 +19,7 @@
 
 #define COPY_REPLY_MS 120000 /* a flush, a large value, or replicas that confirm a step */
 #define SHRINK_MAX 10u
-#define SMALL_BYTES (64u << 10) /* the other records of a snapshot may take so much */
+#define SMALL_BYTES (16u << 10) /* a few short queues may shrink by this much */
 
 struct copy {
     struct move_follow *f;
@@ -72,7 +72,8 @@ have_contents_shrunk(struct copy *c, const char *kept, uint64_t kept_size)
         move_check_weigh(former, &former_bytes);
     source_close(now);
     source_close(former);
-    return are_read ? former_bytes > bytes * SHRINK_MAX : kept_size > c->loaded->total * SHRINK_MAX;
+    return are_read ? former_bytes > bytes * SHRINK_MAX + SMALL_BYTES
+                    : kept_size > c->loaded->total * SHRINK_MAX + SMALL_BYTES;
 }
 
 /* Clients of an emptied source soon make its few keys again, such as queues. So the sizes count too. */
@@ -81,7 +82,7 @@ is_large_enough(struct copy *c)
 {
     const char *kept = c->to->servers.kept;
     struct stat file;
-    if (!kept[0] || stat(kept, &file) != 0 || (uint64_t)file.st_size <= SMALL_BYTES ||
+    if (!kept[0] || stat(kept, &file) != 0 ||
         !have_contents_shrunk(c, kept, (uint64_t)file.st_size))
         return true;
     if (unlink(kept) == 0) /* each restart of a service would leave another one */

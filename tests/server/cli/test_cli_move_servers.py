@@ -439,6 +439,7 @@ def zeros_hide_no_loss(kind):
         "bitmap": ([jobs, bit], [("RPUSH", "jobs", 1), bit]),
         "filter": ([jobs, bloom], [("RPUSH", "jobs", 1), bloom]),
         "sparse": (bits, [("SETBIT", "paid", 5, 1)]),
+        "packed": ([("SET", "text", "a" * 10**6)], [("SET", "text", "a")]),
     }[kind]
     with single() as old, single() as new, old.servers[0].connect() as c:
         c.pipeline(before)
@@ -1041,6 +1042,7 @@ def main():
         (zeros_hide_no_loss, "bitmap"),
         (zeros_hide_no_loss, "filter"),
         (zeros_hide_no_loss, "sparse"),
+        (zeros_hide_no_loss, "packed"),
         (copies_in_vain_become_rare,),
         (equal_data_are_no_emptied_source, "bitmap"),
         (equal_data_are_no_emptied_source, "list"),
