@@ -48,7 +48,6 @@ struct take {
     struct import_state state;
     struct import_pipe pipe;
     int64_t flushes; /* count_flushes, before the first key */
-    bool hands;      /* clients of the other node wait */
     char why[WHY_MAX];
 };
 
@@ -376,7 +375,6 @@ hand_over(struct take *t)
     if (ask_agent("near", "go") != GO_ON)
         return fail(t, "migration cancelled: the slots stay where they are");
     int64_t end = say(t, &t->there, "HAND", t->ranges, t->id);
-    t->hands = end >= 0;
     if (end < 0 || !follow(t, (uint64_t)end, INT64_MAX) || !confirm_last_writes(t))
         return false;
     /* Without keys there is nothing to lose. With them, the connection is new (ask_offset). */
@@ -385,7 +383,6 @@ hand_over(struct take *t)
     enum answer answer = ask_agent("ready", "done");
     if (answer == STOP)
         return fail(t, "migration cancelled: the slots stay where they are");
-    t->hands = false;
     if (answer == NOBODY) /* somebody else finds out what has become of it */
         return fail(t, "the agent exited before confirming which node owns the slots");
     return say(t, &t->there, "HANDED", t->ranges, t->id) >= 0;
@@ -435,11 +432,10 @@ open_all(struct take *t)
         fail(t, "%s", t->pipe.error);
 }
 
+/* After a failed handover the source's agent resumes the slots, once this connection has closed. */
 static void
 close_all(struct take *t)
 {
-    if (t->hands) /* nobody has been told that the slots are this node's */
-        say(t, &t->there, "KEEP", t->ranges, NULL);
     import_pipe_end(&t->pipe);
     import_state_close(&t->state, false);
     command_filter_close(&t->places);

@@ -34,7 +34,8 @@
  * older than the handover (KVSTASH MAP), so the slots stay in handover until a map gives them away,
  * or until KEEP. Clients wait for SLOT_HANDOVER_MS at most, and then get TRYAGAIN. This node
  * serves the slots again only after KEEP, because until then the target may have become their
- * owner.
+ * owner. Only this node's agent sends KEEP, which names no handover: a second sender could end one
+ * handover, and the agent's KEEP for it would then end the next.
  *
  * Process: workers. Locks: CONFIG, to change the map; the slot's shard, to delete keys. Crash: as
  * for any update of the map.

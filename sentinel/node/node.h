@@ -117,8 +117,10 @@ struct node {
     /* ---- release.c ---- */
     struct release *releases;
     int64_t watched_ms;
-    bool keeps;            /* the transaction that takes `stuck` back is in flight */
-    struct slot_set stuck; /* released slots whose clients have waited too long */
+    bool keeps;              /* the transaction that takes `stuck` back is in flight */
+    struct slot_set stuck;   /* released slots whose clients have waited too long */
+    bool asks_stuck;         /* the question for them is unanswered */
+    struct slot_set resumed; /* by KEEP, since that question */
 
     struct planned_stop *planned_stop;
     struct task *task;

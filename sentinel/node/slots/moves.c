@@ -571,8 +571,8 @@ find(const struct sentinel *s, const char *id, size_t len)
 static bool
 cancel(struct slot_move *m)
 {
-    if (m->status.state >= MOVES_COMMITS)
-        return false; /* it is already committing */
+    if (m->status.state >= MOVES_COMMITS || m->proposed)
+        return false; /* it is already committing, or may have committed */
     end_move(m, MOVES_CANCELED);
     moves_program_send_last(&m->program, "stop\n"); /* the program may be about to wait for input */
     moves_program_signal(&m->program, SIGTERM);

@@ -64,13 +64,21 @@ release_lost(struct sentinel *s)
     }
 }
 
+static void
+send_keep(struct sentinel *s, const struct slot_set *slots)
+{
+    for (int slot = -1; (slot = slot_set_next(slots, slot)) >= 0;)
+        slot_set_add(&s->node->resumed, (unsigned)slot);
+    own_server_send_slots(s, NULL, NULL, "KEEP", slots, NULL);
+}
+
 void
 release_keep(struct sentinel *s, const struct slot_set *slots)
 {
     for (struct release *r = s->node->releases; r; r = r->next)
         if (slot_set_overlaps(&r->slots, slots))
             r->step = SERVED;
-    own_server_send_slots(s, NULL, NULL, "KEEP", slots, NULL);
+    send_keep(s, slots);
 }
 
 /* ---- pausing slots --------------------------------------------------------------------------- */
@@ -90,7 +98,7 @@ release_answered(void *arg, const struct resp_value *v)
         r->step = READY;
     } else {
         r->step = DRAINS;
-        own_server_send_slots(s, NULL, NULL, "KEEP", &r->slots, NULL);
+        send_keep(s, &r->slots);
     }
     tasks_turn(s); /* a task may be waiting for this */
 }
@@ -194,6 +202,9 @@ fenced(struct sentinel *s, void *arg, const char *wrong)
     n->keeps = false;
     stored_map_slots(&n->map, node_own_group(s), &own);
     slot_set_intersect(&n->stuck, &own);
+    /* These may be in a newer handover by now, which this fencing does not void. */
+    for (int slot = -1; (slot = slot_set_next(&n->resumed, slot)) >= 0;)
+        slot_set_remove(&n->stuck, (unsigned)slot);
     if (wrong || slot_set_count(&n->stuck) == 0)
         return; /* a later turn tries again */
     log_notice("%u slots that were being handed over stay on this node: no other node took them",
@@ -207,6 +218,7 @@ take_stuck(void *arg, const struct resp_value *v)
 {
     struct sentinel *s = arg;
     struct node *n = s->node;
+    n->asks_stuck = false;
     if (v->type != RESP_BULK || n->keeps || !slot_set_read(&n->stuck, v->text, v->len))
         return;
     n->keeps = true;
@@ -220,6 +232,11 @@ release_turn(struct sentinel *s)
     if (!own_server_peer(s) || peer_pending(own_server_peer(s)) > UNREAD_MAX ||
         clock_ms() - n->watched_ms < WATCH_MS)
         return;
+    /* One question at a time, unless a reconnection has lost the answer. */
+    if (n->keeps || (n->asks_stuck && peer_pending(own_server_peer(s)) > 0))
+        return;
+    n->asks_stuck = true;
+    n->resumed = (struct slot_set){{0}};
     n->watched_ms = clock_ms();
     peer_ask(own_server_peer(s), take_stuck, s, "KVSTASH", "HAND", NULL);
 }

@@ -365,10 +365,32 @@ def the_answer_is_lost(c, source, target, folder):
         time.sleep(5.1)  # more than PATIENCE_MS of map_edit.c
 
 
+def only_the_agent_of_the_source_resumes(source, target, folder):
+    """A KEEP of the program could come first. The agent's own would then end the pause of the next
+    handover, and the source would take writes that the target lacks."""
+    program, slot = folder + "/kvstash-cli", min(source.slots())
+    play_program(folder, HELD)
+    move = target.command("CLUSTER", "MIGRATION", "IMPORT", slot, slot).decode()
+    harness.wait_for("the handover", lambda: os.path.exists(program + ".held"))
+
+    def count_keeps():
+        return source.info("commandstats").get("cmdstat_kvstash|keep", "").split(",")[0]
+
+    before = count_keeps()
+    with stopped("kvstash-sentinel", source):
+        assert target.command("CLUSTER", "MIGRATION", "CANCEL", "ID", move) == 1
+        os.unlink(program + ".held")
+        harness.wait_for("the program ends", lambda: not processes_of(target, "kvstash-cli"))
+        assert count_keeps() == before
+    harness.wait_for("the agent resumes", lambda: count_keeps() != before)
+    with contextlib.suppress(FileNotFoundError):
+        os.unlink(program + ".ready")
+
+
 def late(one, two, folder):
     """Slots have all their keys at the new node, but too late to change hands: the program that
-    brought them, which the test plays, hears that they stay. So the old node serves them again at
-    once, until the next attempt."""
+    brought them, which the test plays, hears that they stay. So the old node serves them again,
+    until the next attempt."""
     play_program(folder, LATE)
     slot, since = min(one.slots()), len(two.read_log())
     facts = outcome(two, two.command("CLUSTER", "MIGRATION", "IMPORT", slot, slot).decode())
@@ -396,6 +418,7 @@ def main():
             silent(one, two)
             broken_off(one, two)
             nodes_join_in_the_handover(c, one, two, folder)
+            only_the_agent_of_the_source_resumes(one, two, folder)
             late(one, two, folder)
             the_answer_is_lost(c, one, two, folder)
 
