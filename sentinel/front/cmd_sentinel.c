@@ -99,14 +99,21 @@ cmd_is_master_down(struct client *c, const struct request *q)
     resp_out_int(&c->out, 0);
 }
 
-/* Each server of a `group` runs a sentinel, even if this one has not met it yet. */
+/* A group forms its etcd within a minute. What it lacks after that may never come. */
+static bool
+is_forming(const struct sentinel *s)
+{
+    return clock_ms() - s->started_ms < 60000;
+}
+
+/* Each server of a new `group` should run a sentinel, even if this one has not met it yet. */
 static bool
 has_three_sentinels(const struct group *g)
 {
     unsigned words = 0;
     for (const char *c = g->sentinel->settings.listed; c && *c; c++)
         words += *c == ' ';
-    return other_count(g) >= 2 || words / 2 >= 3;
+    return other_count(g) >= 2 || (words / 2 >= 3 && is_forming(g->sentinel));
 }
 
 /* NULL: etcd has all members that it can get. */
@@ -116,7 +123,7 @@ why_etcd_is_small(const struct group *g)
     const struct etcd_cluster *e = etcd_of(g->sentinel);
     if (e->is_external || !has_three_sentinels(g))
         return NULL;
-    if (etcd_members_awaits_member(g->sentinel))
+    if (is_forming(g->sentinel) && etcd_members_awaits_member(g->sentinel))
         return "The etcd cluster does not have its three members yet: wait some seconds";
     if (json_array_size(etcd_members_recorded(e)) <= 1)
         return "The etcd cluster has only one member and would be lost with its machine: run three "

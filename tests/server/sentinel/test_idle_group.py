@@ -148,7 +148,18 @@ def a_dead_raft_leader_is_missed_and_returns_as_the_previous_release(group):
     expect_quiet(group)
 
 
+def ckquorum_gives_up_on_a_member_without_a_sentinel():
+    with pods() as group:
+        of_sentinel = "group", "leader-port", "sentinel-port"
+        lines = [line for line in group[2].lines if line.split()[0] not in of_sentinel]
+        group[2].write([*lines, f'masterauth "{group[2].password}"'])
+        for pod in group:
+            pod.start()
+        harness.wait_for("OK", lambda: is_ok(group[0], "2"), 180)
+
+
 def main():
+    harness.case(ckquorum_gives_up_on_a_member_without_a_sentinel)
     with pods() as group:
         for case in (
             ckquorum_waits_for_three_members,
