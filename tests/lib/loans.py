@@ -24,7 +24,7 @@ import harness
 import replica_pair
 import workers
 
-PTRACE_SINGLESTEP = 9
+PTRACE_SINGLESTEP, ET_EXEC = 9, 2
 # A worker passes their crash points only with the lock STREAM, and all those of the first three.
 OWN_FILES = "worker/push.c", "replication/replica/stream_feed.c", "replication/replica/loans.c"
 LOCKED_FILES = *OWN_FILES, "shm/log/shm_stream.c"
@@ -65,7 +65,10 @@ def _code_of(pid):
     program = os.readlink("/proc/%d/exe" % pid)
     maps = [line.split() for line in pathlib.Path("/proc/%d/maps" % pid).read_text().splitlines()]
     own = [([int(a, 16) for a in m[0].split("-")], m[1]) for m in maps if m[-1] == program]
-    return own[0][0][0], next(range(*ends) for ends, rights in own if "x" in rights)
+    with open("/proc/%d/exe" % pid, "rb") as elf:
+        is_fixed = elf.read(17)[16] == ET_EXEC  # as with sanitizers: addr2line takes its addresses
+    code = next(range(*ends) for ends, rights in own if "x" in rights)
+    return 0 if is_fixed else own[0][0][0], code
 
 
 def _registers(pid):
