@@ -131,6 +131,10 @@ def under_writes(cluster):
 
     code, wrong = take(cluster, "stop\n")
     assert code == 1 and "stay where they are" in wrong, (code, wrong)
+    # The slots stay paused until node one's agent, which the test plays, has resumed them.
+    stuck = HALF.encode()
+    harness.wait_for("they are stuck", lambda: one.server.command("KVSTASH", "HAND") == stuck)
+    assert one.server.command("KVSTASH", "KEEP", HALF) == "OK"
 
     def change():
         for slot in range(8192):
