@@ -53,7 +53,9 @@ least(const struct pool *p, uint64_t used, int64_t now_ns)
 static void
 adapt(struct pool *p, uint64_t used, int64_t now_ns)
 {
-    if (atomic_load(&p->region->header->state) == SHM_REGION_LOADING) {
+    const bool was_loading = p->is_loading; /* then the growth since the last turn is the end of the load */
+    p->is_loading = atomic_load(&p->region->header->state) == SHM_REGION_LOADING;
+    if (p->is_loading || was_loading) {
         p->grown_ns = 0;
         p->used_before = used;
         p->reserve = MAX(least(p, used, now_ns), SPANS(POOL_LOADING));

@@ -35,6 +35,7 @@ struct pool {
     uint64_t used_before;      /* spans in use at the beginning of this second */
     int64_t grown_ns;          /* when the data were last seen to have grown */
     int64_t second_ns;         /* when it began */
+    bool is_loading;           /* the last step has found that files were being loaded */
     uint64_t needed;           /* spans that a command claimed before there were no more, which will be tried again; 0: none */
     int64_t needed_ns;         /* when that was told */
     int64_t refused_ns;        /* when memory was refused last; 0: it was not */

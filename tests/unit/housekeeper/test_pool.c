@@ -86,8 +86,7 @@ Test(pool, a_load_commits_little_that_it_gives_back)
         while (shm_span_claim(&h.region, 0, 0, &rover, &word) == UINT64_MAX)
             turns(&h, 1);
     }
-    turns(&h, 1);
-    atomic_store(&h.region.header->state, SHM_REGION_READY);
+    atomic_store(&h.region.header->state, SHM_REGION_READY); /* before the housekeeper has seen the last keys */
     turns(&h, 1);
     cr_assert_geq(free_bytes(&h), RESERVE / 4);
     cr_assert_lt(free_bytes(&h), RESERVE / 4 + SLACK);
