@@ -477,6 +477,7 @@ struct sentinel {
     struct node *node; /* of a cluster; NULL: an ordinary sentinel, without hooks */
     const struct node_hooks *hooks;
     int64_t started_ms, turned_ms;
+    int64_t met_ms; /* when it last learned of another sentinel; 0: never */
     char **told;    /* the addresses that this process has announced as its own */
     unsigned fails; /* SENTINEL SIMULATE-FAILURE */
     bool running;   /* the file has been read */

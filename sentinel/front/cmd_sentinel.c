@@ -99,11 +99,14 @@ cmd_is_master_down(struct client *c, const struct request *q)
     resp_out_int(&c->out, 0);
 }
 
-/* A group forms its etcd within a minute. What it lacks after that may never come. */
+/* A group forms its etcd within this time after its sentinels have met. What it lacks after that
+ * may never come. */
+#define FORMING_MS 60000
+
 static bool
 is_forming(const struct sentinel *s)
 {
-    return clock_ms() - s->started_ms < 60000;
+    return clock_ms() - (s->met_ms ?: s->started_ms) < FORMING_MS;
 }
 
 /* Each server of a new `group` should run a sentinel, even if this one has not met it yet. */

@@ -529,7 +529,7 @@ other_add(struct sentinel *s, const char *id)
             return *end;
     struct other_sentinel *o = *end = need(sizeof *o);
     snprintf(o->id, sizeof o->id, "%s", id);
-    o->seen_ms = clock_ms();
+    o->seen_ms = s->met_ms = clock_ms();
     return o;
 }
 

@@ -21,6 +21,7 @@ from own_sentinels import NAME, pods, primary_of, wait_until_ready  # noqa: E402
 QUIET_S, QUIET_WRITES = 10, 3
 NOTICED_S = 3.5  # three periods, and the time to ask
 WATCHED_S = 8  # a sentinel logs +sdown after six periods
+FORMING_S = 60
 STATUS = "/v3/maintenance/status"
 
 
@@ -88,7 +89,10 @@ def expect_missed(group, silent, since):
 
 
 def ckquorum_waits_for_three_members(group):
-    for pod in group:
+    """The others come when the first sentinel has run for longer than an etcd takes to form."""
+    group[0].start()
+    time.sleep(FORMING_S + 1)
+    for pod in group[1:]:
         pod.start()
     harness.wait_for("OK", lambda: any(is_ok(p) for p in group), 180)
     members = ask_etcd(next(p for p in group if is_ok(p)), "/v3/cluster/member/list", {})["members"]
