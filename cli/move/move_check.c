@@ -159,6 +159,7 @@ weigh_piece(void *arg, const struct rdb_piece *p)
         p->kind == RDB_PIECE_SCORED || p->kind == RDB_PIECE_FIELD || p->kind == RDB_PIECE_INDEXED ||
         (p->kind == RDB_PIECE_PART && p->part == RDB_MODULE_STRING);
     *bytes += 1 + (p->kind == RDB_PIECE_FIELD ? p->name.len : 0);
+    *bytes += p->kind == RDB_PIECE_SCORED ? sizeof p->score : 0;
     for (size_t i = 0; has_value && i < p->value.len; i++)
         *bytes += rdb_string_bytes(&p->value)[i] != 0;
     return true;

@@ -439,6 +439,7 @@ def zeros_hide_no_loss(kind):
         "bitmap": ([jobs, bit], [("RPUSH", "jobs", 1), bit]),
         "filter": ([jobs, bloom], [("RPUSH", "jobs", 1), bloom]),
         "sparse": (bits, [("SETBIT", "paid", 5, 1)]),
+        "scores": ([("ZADD", "z", n + 0.5, n) for n in range(2500)], [("ZADD", "z", 1, 1)]),
         "packed": ([("SET", "text", "a" * 10**6)], [("SET", "text", "a")]),
     }[kind]
     with single() as old, single() as new, old.servers[0].connect() as c:
@@ -1043,6 +1044,7 @@ def main():
         (zeros_hide_no_loss, "filter"),
         (zeros_hide_no_loss, "sparse"),
         (zeros_hide_no_loss, "packed"),
+        (zeros_hide_no_loss, "scores"),
         (copies_in_vain_become_rare,),
         (equal_data_are_no_emptied_source, "bitmap"),
         (equal_data_are_no_emptied_source, "list"),
