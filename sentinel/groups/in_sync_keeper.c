@@ -15,6 +15,7 @@
 #include "sentinel/groups/other_versions.h"
 #include "sentinel/groups/owner.h"
 #include "sentinel/groups/server_state.h"
+#include "sentinel/groups/watch.h"
 #include "sentinel/lines.h"
 #include "sentinel/peer.h"
 
@@ -162,6 +163,51 @@ report_period_ms(const struct member *primary)
     return MAX(period_ms, SOON_MS);
 }
 
+/* ---- the list in etcd has changed ---- */
+
+/* Logs the synced nodes of `list` that `other` lacks. */
+static void
+log_difference(const struct group *g, const struct in_sync_list *list,
+    const struct in_sync_list *other, const char *what)
+{
+    for (const struct in_sync_node *n = list->nodes; n < list->nodes + list->count; n++) {
+        const struct member *m = member_with_id(g, n->id);
+        if (m && n->synced && in_sync_state_of(other, n->id) != IN_SYNC_SYNCED)
+            log_notice("%s is %s; copies of each new write: %u", m->name, what,
+                in_sync_count(&g->record.in_sync, IN_SYNC_SYNCED));
+    }
+}
+
+/* A list has begun or ended, perhaps because another sentinel has seen a server's version. With an
+ * older INFO or none, this one would undo that, and each new list has only the primary at first. */
+static void
+ask_for_versions(struct group *g)
+{
+    for (struct member *m = NULL; (m = member_next(g, m));) {
+        if (g->record.in_sync.count == 0 && m->role == ROLE_REPLICA && m->down && !m->info)
+            member_refresh(m); /* it may have just returned */
+        watch_request_info(m);
+    }
+}
+
+static void
+note_changes(struct group *g)
+{
+    const struct in_sync_list *now = &g->record.in_sync, *before = &g->keeper.logged;
+    if (in_sync_is_same(now, before))
+        return;
+    if (now->count == 0 || before->count == 0)
+        ask_for_versions(g);
+    if (now->count == 0) {
+        log_warning("%s no longer has a list of the servers in sync, so a failover may lose writes",
+            g->sentinel->hooks ? "this shard" : g->name);
+    } else {
+        log_difference(g, before, now, "no longer in sync");
+        log_difference(g, now, before, "in sync");
+    }
+    g->keeper.logged = *now;
+}
+
 /* ---- the next list ---- */
 
 /* Version 0.10.0 keeps a list only in a cluster, and lacks the exceptions of auto. */
@@ -233,6 +279,7 @@ take_report(void *arg, const struct resp_value *v)
     g->keeper.asked_ms = 0;
     if (!server_state_parse(m, v) || !keeps_list(m))
         return;
+    note_changes(g);
     observe_replicas(m, v->text);
     struct record next = next_record(m, v->text);
     if ((next.epoch == g->record.epoch && in_sync_is_same(&next.in_sync, &g->record.in_sync)) ||
@@ -248,35 +295,6 @@ take_report(void *arg, const struct resp_value *v)
 }
 
 /* ---- turns ---- */
-
-/* Logs the synced nodes of `list` that `other` lacks. */
-static void
-log_difference(const struct group *g, const struct in_sync_list *list,
-    const struct in_sync_list *other, const char *what)
-{
-    for (const struct in_sync_node *n = list->nodes; n < list->nodes + list->count; n++) {
-        const struct member *m = member_with_id(g, n->id);
-        if (m && n->synced && in_sync_state_of(other, n->id) != IN_SYNC_SYNCED)
-            log_notice("%s is %s; copies of each new write: %u", m->name, what,
-                in_sync_count(&g->record.in_sync, IN_SYNC_SYNCED));
-    }
-}
-
-static void
-log_changes(struct group *g)
-{
-    const struct in_sync_list *now = &g->record.in_sync, *before = &g->keeper.logged;
-    if (in_sync_is_same(now, before))
-        return;
-    if (now->count == 0) {
-        log_warning("%s no longer has a list of the servers in sync, so a failover may lose writes",
-            g->sentinel->hooks ? "this shard" : g->name);
-    } else {
-        log_difference(g, before, now, "no longer in sync");
-        log_difference(g, now, before, "in sync");
-    }
-    g->keeper.logged = *now;
-}
 
 static void
 pass_list_on(struct member *m)
@@ -312,7 +330,7 @@ keeper_group_turn(struct group *g)
 {
     const struct sentinel *s = g->sentinel;
     const struct member *own = s->hooks ? member_with_id(g, s->id) : NULL;
-    log_changes(g);
+    note_changes(g);
     for (struct member *m = NULL; (m = member_next(g, m));)
         if (m->commands && (s->hooks ? m == own : m->state.is_owned && g->record.leases))
             server_turn(m);

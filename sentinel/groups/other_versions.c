@@ -84,18 +84,36 @@ runs_previous(const struct member *m)
     return version && strverscmp(version, KVSTASH_VERSION) < 0;
 }
 
-/* A silent sentinel delays the first list, but ends none: its heartbeat may be of any age. An agent
- * has the version of its server. */
+/* A successor may be old until it has answered INFO, or counts as down. */
+static bool
+delays_first_list(const struct member *m)
+{
+    const bool is_listed = member_is_in(m->group->record.members, m);
+    if (runs_previous(m))
+        return !m->down || is_listed;
+    return is_listed && !m->down && !m->denial[0] && (!m->commands || m->asked_ms);
+}
+
+/* The sentinel that began the list may have a newer INFO than this one. */
+static bool
+ends_list(const struct member *m)
+{
+    return runs_previous(m) && m->commands && m->info_ms >= m->commands_ms && !m->asked_ms;
+}
+
+/* A silent server or sentinel delays the first list, but ends none: what it last said may be of any
+ * age. An agent has the version of its server. During a failover, g->primary may be a replica. */
 bool
 other_versions_has_previous(const struct group *g)
 {
     const struct sentinel *s = g->sentinel;
-    for (const struct member *m = g->replicas; m; m = m->next)
-        if (runs_previous(m) && (!m->down || member_is_in(g->record.members, m)))
+    const bool has_list = g->record.in_sync.count > 0;
+    for (const struct member *m = NULL; (m = member_next(g, m));)
+        if (m != group_current_primary(g) && (has_list ? ends_list(m) : delays_first_list(m)))
             return true;
     for (const struct other_sentinel *o = s->others; o && !s->hooks; o = o->next)
         if (o->run_id[0] && !o->version[0] && other_watches(o, g->name) &&
-            (g->record.in_sync.count > 0 ? consensus_is_alive(s, o) : !o->down))
+            (has_list ? consensus_is_alive(s, o) : !o->down))
             return true;
     return false;
 }

@@ -12,7 +12,9 @@
 #include "sentinel/sentinel.h"
 
 void other_versions_turn(struct sentinel *s);
-/* Does a server or a sentinel of the group run the previous release, or an older one? */
+/* Does a replica or a sentinel of the group run the previous release, or an older one? In doubt,
+ * the answer leaves the group with or without its in-sync list, as it is. So the caller asks all
+ * servers for INFO when a list has begun or ended. */
 bool other_versions_has_previous(const struct group *g);
 
 #endif

@@ -69,6 +69,7 @@ struct server {
     bool unlisted;      /* it is not in quorum-members, and notices that at its promotion */
     bool hides_members; /* it does not report the group's members */
     bool is_too_old;    /* its INFO names a version that sentinels refuse */
+    bool is_previous;   /* it runs 0.10.0, which under sentinels has no node ID and no list */
     bool redis;   /* a redis-server: it has no leases, and is promoted only as a last resort */
     bool stalled; /* its replicator hangs: the link seems up, but no data arrive */
     int moves;    /* how often its port has changed */

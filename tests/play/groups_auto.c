@@ -369,6 +369,150 @@ Test(auto_sentinels, servers_return_from_a_power_cut_with_new_addresses)
     }
 }
 
+/* ---- an upgrade from 0.10.0 under sentinels ---- */
+
+#define OLD 2 /* the last server to upgrade */
+
+/* By the newest record that a sentinel has. */
+static bool
+has_list(void)
+{
+    const struct record *newest = &sentinels[0].groups->record;
+    for (int i = 1; i < FIRST_SENTINELS; i++)
+        if (sentinels[i].groups->record.revision > newest->revision)
+            newest = &sentinels[i].groups->record;
+    return newest->in_sync.count > 0;
+}
+
+/* How often does the list begin or end in this time? Each new list has only the primary at first,
+ * whose death would then stop the group. */
+static unsigned
+count_changes(int64_t ms)
+{
+    unsigned changes = 0;
+    for (bool had_list = has_list(); ms > 0; ms--) {
+        play_run_ms(1);
+        changes += has_list() != had_list;
+        had_list = has_list();
+    }
+    return changes;
+}
+
+/* Sentinels that have started at different times ask for INFO at different times. */
+static bool
+next_seed_with_old_server(void)
+{
+    if (!next_seed(3, PERSISTENCE_LOG))
+        return false;
+    for (int i = 0; i < FIRST_SENTINELS; i++) {
+        sentinel_end(i);
+        sentinel_start(i, false);
+        play_run_ms(play_between(1000, 5000));
+    }
+    servers[OLD].is_previous = true;
+    servers[OLD].list = (struct server_list){0};
+    RUN_UNTIL(!has_list(), WAIT_MS);
+    play_run_ms(WAIT_MS);
+    EXPECT(!has_list(), "the list stays beside an old server");
+    return true;
+}
+
+static void
+request_failover(int sentinel, int to)
+{
+    struct group *g = sentinels[sentinel].groups;
+    struct member *wanted = g->replicas;
+    while (wanted->at.port != server_port(to))
+        wanted = wanted->next;
+    play_actor = sentinel;
+    EXPECT(!failover_request(g, wanted, false), "the failover is refused");
+}
+
+/* The sentinel that runs a failover calls the former primary its primary until all replicas follow
+ * the new one. */
+Test(auto_upgrade, no_list_begins_while_the_old_server_hands_over)
+{
+    while (next_seed_with_old_server()) {
+        request_failover(0, OLD);
+        EXPECT(count_changes(WAIT_MS) == 0, "a list has begun under the old primary");
+        request_failover((int)(seed % FIRST_SENTINELS), 0);
+        EXPECT(count_changes(WAIT_MS) == 0, "a list has begun beside the former primary");
+    }
+}
+
+Test(auto_upgrade, the_successor_of_the_old_server_dies_at_once)
+{
+    while (next_seed_with_old_server()) {
+        request_failover(0, OLD);
+        play_run_ms(WAIT_MS);
+        request_failover((int)(seed % FIRST_SENTINELS), 0);
+        RUN_UNTIL(world_primary() == 0, WAIT_MS);
+        RUN_UNTIL(has_list(), play_between(0, 2000));
+        server_end(0);
+        EXPECT(world_wait_primary(WAIT_MS) >= 0, "there is no failover");
+    }
+}
+
+Test(auto_upgrade, a_restarted_sentinel_waits_for_the_version_of_a_slow_server)
+{
+    while (next_seed_with_old_server()) {
+        sentinel_end(0);
+        servers[OLD].stopped = true;
+        sentinel_start(0, seed % 2);
+        EXPECT(count_changes(DOWN_AFTER_MS - 500) == 0, "a list has begun");
+        servers[OLD].stopped = false;
+        EXPECT(count_changes(WAIT_MS) == 0, "a list has begun");
+    }
+}
+
+/* Only the other sentinels know that the dead server is old. */
+Test(auto_upgrade, the_list_of_a_restarted_sentinel_stays_until_the_old_server_returns)
+{
+    while (next_seed_with_old_server()) {
+        stop(OLD);
+        sentinel_start(OLD, false);
+        EXPECT(count_changes(WAIT_MS) == 1, "the list comes and goes");
+        server_start(OLD, KEPT_REGION);
+        EXPECT(count_changes(WAIT_MS) == 1, "the list does not end once");
+    }
+}
+
+Test(auto_upgrade, the_list_begins_once_with_the_last_upgrade_and_ends_once_with_a_downgrade)
+{
+    while (next_seed_with_old_server()) {
+        if (seed % 2) {
+            server_end(OLD);
+            server_start(OLD, KEPT_REGION);
+        }
+        servers[OLD].is_previous = false;
+        EXPECT(count_changes(WAIT_MS) == 1 && all_are_synced(), "the list does not begin once");
+        servers[OLD].is_previous = true;
+        EXPECT(count_changes(WAIT_MS) == 1, "the list does not end once");
+    }
+}
+
+/* Each sentinel that has seen the new version may begin one list, if it has missed the others. */
+Test(auto_upgrade, the_list_ends_soon_after_a_rollback)
+{
+    while (next_seed_with_old_server()) {
+        servers[OLD].is_previous = false;
+        RUN_UNTIL(has_list(), WAIT_MS);
+        servers[OLD].is_previous = true;
+        EXPECT(count_changes(3000) < 2 * FIRST_SENTINELS, "the list comes and goes");
+        EXPECT(!has_list() && count_changes(WAIT_MS) == 0, "the list has not ended");
+    }
+}
+
+Test(auto_upgrade, an_old_server_that_is_gone_for_good_neither_prevents_nor_ends_the_list)
+{
+    while (next_seed_with_old_server() && seed <= 2) {
+        server_end(OLD);
+        EXPECT(count_changes(GONE_MS) == 1, "the list does not begin once");
+        request_failover(0, 1);
+        EXPECT(count_changes(WAIT_MS) == 0, "a failover has ended the list");
+    }
+}
+
 /* ---- random faults ---- */
 
 /* With a log, auto accepts that the only copy loses its last writes. */

@@ -317,10 +317,10 @@ static int
 put_info(int i, char *text)
 {
     const struct server *x = &servers[i];
+    const char *version = x->is_too_old ? "0.9.0" : x->is_previous ? "0.10.0" : "1";
     int n = snprintf(text, TEXT,
-        "kvstash_version:%s\r\nrun_id:%s\r\nuptime_in_seconds:%" PRId64 "\r\nrole:%s\r\n",
-        x->is_too_old ? "0.9.0" : "1", x->run_id, (play_now - x->began) / 1000 / MS,
-        x->role == PRIMARY ? "master" : "slave");
+        "kvstash_version:%s\r\nrun_id:%s\r\nuptime_in_seconds:%" PRId64 "\r\nrole:%s\r\n", version,
+        x->run_id, (play_now - x->began) / 1000 / MS, x->role == PRIMARY ? "master" : "slave");
     n += snprintf(text + n, (size_t)(TEXT - n), "aof_enabled:%d\r\n", has_log());
     if (servers_vote)
         n += snprintf(text + n, (size_t)(TEXT - n),

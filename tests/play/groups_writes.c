@@ -142,7 +142,8 @@ writes_take_list(int i, char *const argv[])
         .version = {strtoull(argv[2], NULL, 10), strtoull(argv[3], NULL, 10)},
         .barrier = x->offset + 1,
         .received = true};
-    if (x->refuses_lists || !x->disk.managed || !in_sync_read(&next.nodes, argv[4], argv[5]))
+    if (x->refuses_lists || x->is_previous || !x->disk.managed ||
+        !in_sync_read(&next.nodes, argv[4], argv[5]))
         return false;
     if (in_sync_is_newer(next.version, x->list.version) ||
         (!x->list.received && !in_sync_is_newer(x->list.version, next.version)))
@@ -154,7 +155,7 @@ void
 writes_describe(int i, char *text, size_t size)
 {
     const struct server *x = &servers[i];
-    if (!writes.are_played)
+    if (!writes.are_played || x->is_previous)
         return;
     int n = snprintf(text, size,
         "node:%s\r\nin_sync_wanted:%d\r\nin_sync_token:%" PRIu64 "\r\nin_sync_revision:%" PRIu64
@@ -166,7 +167,7 @@ writes_describe(int i, char *text, size_t size)
     for (int k = 0; k < SERVERS; k++) {
         const char *id = writes_node_id(k);
         const struct server *r = &servers[k];
-        if (acked_by(x, id) == 0)
+        if (acked_by(x, id) == 0 || r->is_previous)
             continue;
         n += snprintf(text + n, size - (size_t)n, "acked_%s:%" PRIu64 "\r\nleaves_%s:%d\r\n", id,
             acked_by(x, id), id, r->ends ? IN_SYNC_SHUTS_DOWN : IN_SYNC_STAYS);

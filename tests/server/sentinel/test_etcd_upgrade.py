@@ -21,6 +21,7 @@ import time
 import unittest.mock
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import cluster_etcd  # noqa: E402
 import harness  # noqa: E402
 import released  # noqa: E402
 import sentinels as lib  # noqa: E402
@@ -122,6 +123,24 @@ def look_at_data(members, sentinels, writer):
     assert not missing, "acknowledged, and lost: %s" % missing[:10]
 
 
+def wait_for_rollback(sentinels, member):
+    """The last server's failed upgrade makes all servers new for a moment. A sentinel that sees
+    this begins the in-sync list, and the primary has no successor until a replica is on it."""
+    version = "kvstash_version:" + member.info("server")["kvstash_version"]
+    port = "tcp_port:%d\r\n" % member.port
+
+    def knows(sentinel):
+        cache = sentinel.command("SENTINEL", "INFO-CACHE", lib.NAME)[1]
+        return any(port.encode() in info and version.encode() in info for _, info in cache if info)
+
+    def has_list():
+        own = sentinels[0].folder() + sentinels[0].command("SENTINEL", "MYID").decode()
+        return "synced_servers" in cluster_etcd.read(own, "", "group/" + lib.NAME)
+
+    harness.wait_for("all know the old version", lambda: all(map(knows, sentinels)))
+    harness.wait_for("no list", lambda: not has_list())
+
+
 def look_at_a_death(members, sentinels, writer, holds):
     """holds: replies wait for replicas. Else the primary's last writes may be lost with it."""
     old = next(m for m in members if m.at == sentinels[0].primary())
@@ -151,6 +170,8 @@ def upgrade(members, sentinels, writer, kind, earlier):
         look_at_failovers(members, sentinels)
         if kind != "redis-server":
             m.fail_upgrade()
+            if kind == "leases" and m is members[-1]:
+                wait_for_rollback(sentinels, m)
             look_at_data(members, sentinels, writer)
             look_at_a_death(members, sentinels, writer, kind == "votes")
             m.upgrade()
