@@ -25,7 +25,6 @@
 #include "lib/base/log/log.h"
 #include "master/start/budget.h"
 #include "master/start/hugetlb.h"
-#include "replication/replica/loans.h"
 #include "runtime/server/control.h"
 #include "runtime/config/param_doubt.h"
 #include "shm/alloc/shm_back.h"
@@ -431,8 +430,7 @@ fit_descriptors(struct settings *s, uint32_t own)
     rlim_t clients = (rlim_t)settings_number(s, PARAM_MAXCLIENTS);
     if (getrlimit(RLIMIT_NOFILE, &l) != 0)
         return;
-    const rlim_t copies = (rlim_t)SHM_SLOTS_MAX * LOAN_LINKS; /* workers borrow links only if there is room for these */
-    rlim_t want = clients + own + copies > DESCRIPTORS_MAX ? clients + own + copies : DESCRIPTORS_MAX;
+    rlim_t want = clients + own > DESCRIPTORS_MAX ? clients + own : DESCRIPTORS_MAX;
     l.rlim_cur = l.rlim_max < want ? l.rlim_max : want;
     if (!syscall_probe_allows(SYSCALL_PROBE_SETRLIMIT) || setrlimit(RLIMIT_NOFILE, &l) != 0)
         fallback_use(FALLBACK_SETRLIMIT, "%s", syscall_probe_allows(SYSCALL_PROBE_SETRLIMIT) ? strerror(errno) : SYSCALL_PROBE_FORBIDDEN);
