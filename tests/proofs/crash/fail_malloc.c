@@ -1,7 +1,7 @@
 /* fail_malloc.c - preloaded into a server: one in so many takings of private memory fails, once it is told to.
  *
  * The environment's FAIL_MALLOC names a file whose first 8 bytes are two numbers (u32, little-endian): one in how many
- * fails (0: none), and how many failed so far. Built and used by tests/server/shm/test_memory.
+ * fails (0: none), and how many failed so far. A third number, if any, is the only process in which they do. Built and used by tests/server/shm/test_memory.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -11,7 +11,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-static _Atomic uint32_t *page; /* one_in, failed */
+static _Atomic uint32_t *page; /* one_in, failed, pid */
 static uint64_t state = 88172645463325252ull;
 
 __attribute__((constructor)) static void
@@ -21,7 +21,7 @@ open_page(void)
     int fd = path ? open(path, O_RDWR | O_CLOEXEC) : -1;
     if (fd < 0)
         return;
-    void *p = mmap(NULL, 8, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    void *p = mmap(NULL, 12, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     close(fd);
     if (p != MAP_FAILED)
         page = p;
@@ -31,7 +31,7 @@ static int
 fails(void)
 {
     uint32_t one_in = page ? atomic_load(&page[0]) : 0;
-    if (one_in == 0)
+    if (one_in == 0 || (page[2] != 0 && page[2] != (uint32_t)getpid()))
         return 0;
     state ^= state << 13;
     state ^= state >> 7;

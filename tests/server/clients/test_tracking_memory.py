@@ -12,6 +12,7 @@ import unittest.mock
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 import preload  # noqa: E402
+import workers  # noqa: E402
 
 ROUNDS = 150
 
@@ -49,10 +50,13 @@ def main():
         pathlib.Path(flag).write_bytes(bytes(8))
         with unittest.mock.patch.dict(os.environ, preload.variables(shim), FAIL_MALLOC=flag), \
                 harness.Kvstash(workers=1) as server:
+            worker = workers.of(server, 0)[0]
+            with open(flag, "ab") as f:  # libev would abort the other processes
+                f.write(struct.pack("<I", worker))
             for redirects in False, True:
                 stale = sum(is_stale_after_a_write(server, flag, redirects) for _ in range(ROUNDS))
                 assert stale == 0, (stale, redirects)
-            assert struct.unpack("<II", pathlib.Path(flag).read_bytes())[1] > ROUNDS // 10
+            assert struct.unpack_from("<II", pathlib.Path(flag).read_bytes())[1] > ROUNDS // 10
 
 
 harness.run(main)
