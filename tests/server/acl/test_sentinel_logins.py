@@ -237,6 +237,8 @@ def the_first_failover_after_an_upgrade_works():
             rights = "reset", "on", ">two", *FAILS_OVER.split(), "+info"
             assert server.ask("ACL", "SETUSER", "copier", *rights) == "OK"
         cluster_nodes.wait_for_heirs(replica)
+        # The shard's first list begins now, and has only the primary at first.
+        harness.wait_for("two copies", lambda: b"write_quorum_copies:2" in replica.ask("INFO"))
         assert replica.ask("CLUSTER", "FAILOVER") == "OK"
         harness.wait_for("the handover", lambda: replica.ask("GET", "k") == b"v")
 
