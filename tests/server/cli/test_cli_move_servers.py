@@ -599,22 +599,27 @@ def a_full_source_is_tried_again(request):
     """It has reached maxclients just when the tool needs a further connection."""
     with single(REDIS) as old, moving.kvstash_cluster(3) as new, old.servers[0].connect() as c:
         target = moving.owner_of(new, 15495)  # the slot of "a"
+        lock = threading.Lock()  # the relay's thread shares the connection: no second one fits
+
+        def ask(*commands):
+            with lock:
+                return c.pipeline(commands)
 
         def fill():
-            assert c.command("CONFIG", "SET", "maxclients", 1) == "OK"
+            assert ask(("CONFIG", "SET", "maxclients", 1)) == ["OK"]
 
         with moving.Relay(old, b"no request", fill) as relay, Tool(relay, new) as tool:
             tool.says("following: ")
             if request == "PSYNC":
                 relay.request = b"*1\r\n$7\r\nCOMMAND"
-                assert c.command("CLIENT", "KILL", "TYPE", "normal") > 0
+                assert ask(("CLIENT", "KILL", "TYPE", "normal"))[0] > 0
             else:
                 fill()
-            assert c.pipeline([*ASKS_FOR_KEYS, ("SET", "a", 1)]) == [1, 1, "OK"]
+            assert ask(*ASKS_FOR_KEYS, ("SET", "a", 1)) == [1, 1, "OK"]
             tool.says("trying again")
             none = b"rejected_connections:0"
-            harness.wait_for("a refusal", lambda: none not in c.command("INFO"))
-            assert c.command("CONFIG", "SET", "maxclients", 100) == "OK"
+            harness.wait_for("a refusal", lambda: none not in ask(("INFO",))[0])
+            assert ask(("CONFIG", "SET", "maxclients", 100)) == ["OK"]
             tool.says("resuming")
             has(target, "GET", "a", value=b"1")
             assert "copying again" not in tool.output()
