@@ -81,7 +81,8 @@ def new_settings_disconnect_nobody(pod):
             settings = "loglevel", level, "requirepass", password, "masterauth", pod.password
             assert server.command("CONFIG", "SET", *settings) == "OK"
             harness.wait_for("the new password", lambda p=password: sentinel_takes(p))
-        assert not sentinel_takes("another")
+        # The sentinel gets its settings and the server's users in two files, a moment apart.
+        harness.wait_for("the old password is refused", lambda: not sentinel_takes("another"))
         assert c.command("PING") == "PONG"
 
 
