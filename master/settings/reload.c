@@ -51,11 +51,17 @@ hand_over(const struct settings *last, const struct settings *now, struct contro
     atomic_store_explicit(&page->reload_whole, 1, memory_order_release);
 }
 
+bool
+reload_is_pending(const struct control_sh *control)
+{
+    return atomic_load_explicit(&control->config.reload_whole, memory_order_acquire) != 0;
+}
+
 void
 reload_number(struct control_sh *control, enum param_id id, int64_t n)
 {
     struct config_page_sh *page = &control->config;
-    if (atomic_load_explicit(&page->reload_whole, memory_order_acquire))
+    if (reload_is_pending(control))
         return;
     memset(page->reload_marked, 0, sizeof page->reload_marked);
     config_put(&page->reload, (int)id, &(struct param_value){.number = n});
@@ -101,7 +107,7 @@ reload(struct settings *last, const struct options *o, struct control_sh *contro
 {
     static struct settings now; /* too large for the stack */
     char error[SETTINGS_ERROR_MAX];
-    if (atomic_load_explicit(&control->config.reload_whole, memory_order_acquire))
+    if (reload_is_pending(control))
         return false;
     bool good = settings_load(&now, o, error) && settings_check(&now, error) && tls_keeper_check(&now, error);
     atomic_store(&control->config.reload_refused, !good);
@@ -116,6 +122,5 @@ reload(struct settings *last, const struct options *o, struct control_sh *contro
     tell_changes(last, &now);
     keep_aclfile(last, &now);
     *last = now;
-    log_notice("SIGHUP: the configuration was reloaded");
     return true;
 }

@@ -12,8 +12,11 @@
 #include "master/settings/settings.h"
 #include "runtime/server/control.h"
 
-/* True: done, or refused with a line in the log. False: the last one is still being taken over; try later. */
+/* True: handed over, or refused with a line in the log. False: the last one is still being taken over; try later. */
 bool reload(struct settings *last, const struct options *o, struct control_sh *control);
+
+/* Has the housekeeper yet to apply values? It would overwrite a CONFIG SET that runs before then. */
+bool reload_is_pending(const struct control_sh *control);
 
 /* One number is in force soon, as if a file that was read anew said so. To be called again until it is. */
 void reload_number(struct control_sh *control, enum param_id id, int64_t n);

@@ -214,7 +214,7 @@ workers_vacant(const struct heritage *h)
 static int
 longest_wait(struct serve *s, bool had_event)
 {
-    bool has_task = !s->ready || s->load.runs || s->reload_waits || s->ending.step != ENDING_NOT || s->upgrade.step != UPGRADE_NOT;
+    bool has_task = !s->ready || s->load.runs || s->reload_waits || s->reload_runs || s->ending.step != ENDING_NOT || s->upgrade.step != UPGRADE_NOT;
     int wait_ms = tick_next(&s->tick, s->heritage, had_event || has_task || watchdog_suspects_any(&s->children->watch));
     return s->ready && s->ending.step != ENDING_HOLDS ? wait_ms : QUICK_MS;
 }
@@ -229,6 +229,25 @@ read_descriptors(struct serve *s)
     take_signals(s);
     ports_serve(s->heritage, control_of(s));
     vacant_serve(s->heritage, control_of(s));
+}
+
+/* The log and the supervisor learn of a reload's end only when its values are in force. */
+static void
+reload_turn(struct serve *s)
+{
+    struct control_sh *c = control_of(s);
+    if (s->reload_waits && !s->reload_runs && reload(s->asked, s->options, c)) {
+        s->reload_waits = false;
+        s->reload_runs = true;
+    }
+    if (!s->reload_runs || reload_is_pending(c))
+        return;
+    s->reload_runs = false;
+    bool refused = atomic_load(&c->config.reload_refused) != 0;
+    if (!refused)
+        log_notice("SIGHUP: the configuration was reloaded");
+    if (s->ready)
+        supervise_ready(refused ? "Ready to accept connections; the configuration has an error and was not reloaded" : "Ready to accept connections");
 }
 
 const char *
@@ -272,12 +291,7 @@ serve_run(struct serve *s)
         look_at_file(s);
         resize_follow_limit(s->heritage->region, control_of(s));
         repair_turn(&s->repair, s->heritage, s->ending.step != ENDING_NOT);
-        if (s->reload_waits && reload(s->asked, s->options, control_of(s))) {
-            s->reload_waits = false;
-            bool refused = atomic_load(&control_of(s)->config.reload_refused) != 0;
-            if (s->ready)
-                supervise_ready(refused ? "Ready to accept connections; the configuration has an error and was not reloaded" : "Ready to accept connections");
-        }
+        reload_turn(s);
         act_on_changes(s);
         worker_requests_serve(control_of(s), s->options, s->asked);
         tls_keeper_turn(s->heritage, control_of(s));

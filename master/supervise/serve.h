@@ -29,6 +29,7 @@ struct serve {
     struct tick tick;
     int end_signal;              /* that asked for the end; 0: none did */
     bool ready, file_gone, reload_waits;
+    bool reload_runs;            /* the file was read, and the end of that reload is not yet reported */
     bool converts;               /* it is a temporary server, which only loads and saves (member_backup.h) */
     struct start_load load;
     struct member_restore restore;

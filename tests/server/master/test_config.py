@@ -13,6 +13,7 @@ import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import replica_pair  # noqa: E402
 
 # what differs on purpose: where it is, what it is called, what only one of them can change while it runs
 OWN_VALUE = {"shutdown-timeout", "port", "dir", "bind", "pidfile", "unixsocket", "logfile", "daemonize", "jemalloc-bg-thread"}
@@ -250,6 +251,27 @@ def reloaded(directory):
             assert c.command("CONFIG", "GET", "timeout")[1] == b"2"
 
 
+def a_reported_reload_is_in_force(directory):
+    """The housekeeper applies the values, so the log must wait for it."""
+    path = os.path.join(directory, "late.conf")
+    with open(path, "w") as f:
+        f.write("timeout 100\n")
+    with harness.Kvstash("-c", path, workers=1) as server:
+        with open(path, "w") as f:
+            f.write("timeout 200\ndatabases 8\n")
+        housekeeper = replica_pair.pids(server)["housekeeper"]
+        harness.suspend(housekeeper)
+        try:
+            server.process.send_signal(signal.SIGHUP)
+            until(lambda: "databases has changed" in server.read_log())
+            time.sleep(0.2)  # a master that does not wait has logged by now
+            assert "was reloaded" not in server.read_log()
+        finally:
+            os.kill(housekeeper, signal.SIGCONT)
+        until(lambda: "was reloaded" in server.read_log())
+        assert server.command("CONFIG", "GET", "timeout")[1] == b"200"
+
+
 def rewritten_and_reloaded(directory):
     """A relative directory is written as a whole path, which is no change."""
     path = os.path.join(directory, "rewrite.conf")
@@ -480,6 +502,7 @@ def main():
         rewritten(directory, False)
         rewritten(directory, True)
         reloaded(directory)
+        a_reported_reload_is_in_force(directory)
         rewritten_and_reloaded(directory)
         daemon(directory)
         refusals(directory)
