@@ -231,19 +231,22 @@ read_descriptors(struct serve *s)
     vacant_serve(s->heritage, control_of(s));
 }
 
-/* The log and the supervisor learn of a reload's end only when its values are in force. */
-static void
+/* True: the housekeeper has applied all reloads that were asked for, and their report is due. */
+static bool
 reload_turn(struct serve *s)
 {
-    struct control_sh *c = control_of(s);
-    if (s->reload_waits && !s->reload_runs && reload(s->asked, s->options, c)) {
+    if (s->reload_waits && reload(s->asked, s->options, control_of(s))) {
         s->reload_waits = false;
         s->reload_runs = true;
     }
-    if (!s->reload_runs || reload_is_pending(c))
-        return;
+    return s->reload_runs && !s->reload_waits && !reload_is_pending(control_of(s)) && s->ending.step == ENDING_NOT;
+}
+
+static void
+report_reload(struct serve *s)
+{
     s->reload_runs = false;
-    bool refused = atomic_load(&c->config.reload_refused) != 0;
+    bool refused = atomic_load(&control_of(s)->config.reload_refused) != 0;
     if (!refused)
         log_notice("SIGHUP: the configuration was reloaded");
     if (s->ready)
@@ -291,10 +294,12 @@ serve_run(struct serve *s)
         look_at_file(s);
         resize_follow_limit(s->heritage->region, control_of(s));
         repair_turn(&s->repair, s->heritage, s->ending.step != ENDING_NOT);
-        reload_turn(s);
+        const bool reloaded = reload_turn(s);
         act_on_changes(s);
         worker_requests_serve(control_of(s), s->options, s->asked);
         tls_keeper_turn(s->heritage, control_of(s));
+        if (reloaded) /* only now are the certificates and sizes in force too */
+            report_reload(s);
         if (ending_look(&s->ending, s->heritage, control_of(s)))
             return s->end_signal == SIGTERM ? "SIGTERM: shutting down" : s->end_signal == SIGINT ? "SIGINT: shutting down" : "SHUTDOWN: shutting down";
         if (ending_is_held_up(&s->ending, config_value(&control_of(s)->config.live, PARAM_WORKER_TIMEOUT)))

@@ -252,7 +252,7 @@ def reloaded(directory):
 
 
 def a_reported_reload_is_in_force(directory):
-    """The housekeeper applies the values, so the log must wait for it."""
+    """The housekeeper applies the values, so the log must wait for it. One line covers two reloads."""
     path = os.path.join(directory, "late.conf")
     with open(path, "w") as f:
         f.write("timeout 100\n")
@@ -264,12 +264,16 @@ def a_reported_reload_is_in_force(directory):
         try:
             server.process.send_signal(signal.SIGHUP)
             until(lambda: "databases has changed" in server.read_log())
+            with open(path, "w") as f:
+                f.write("timeout 300\n")
+            server.process.send_signal(signal.SIGHUP)
             time.sleep(0.2)  # a master that does not wait has logged by now
             assert "was reloaded" not in server.read_log()
         finally:
             os.kill(housekeeper, signal.SIGCONT)
         until(lambda: "was reloaded" in server.read_log())
-        assert server.command("CONFIG", "GET", "timeout")[1] == b"200"
+        assert server.command("CONFIG", "GET", "timeout")[1] == b"300"
+        assert server.read_log().count("was reloaded") == 1
 
 
 def rewritten_and_reloaded(directory):
