@@ -22,9 +22,10 @@ jobs:
       # The training needs shared memory. The archive's test mounts file systems in its roots.
       options: --init --shm-size 4g --privileged
     steps:
-      - name: Install git, so that the checkout is a repository
+      - name: Upgrade the libraries, and install git, so that the checkout is a repository
         run: |
           apt-get update
+          apt-get upgrade -y
           apt-get install -y --no-install-recommends ca-certificates git openssl python3 xz-utils
       - uses: actions/checkout@v4
         with:

@@ -8,6 +8,8 @@ case $(cat /etc/debian_version) in
 *) tools=valkey alias=redis libraries="libconfig11 libcurl4t64 libgeos-c1t64 libicu76 libmicrohttpd12t64 libssl3t64 libutf8proc3" ;;
 esac
 apt-get update -qq
+# Debian publishes its images less often than its fixes, and OpenSSL is among their packages.
+apt-get upgrade -y -qq
 # shellcheck disable=SC2086 # several words are meant
 apt-get install -y -qq --no-install-recommends ca-certificates etcd-server libev4 libyaml-0-2 libjansson4 liblz4-1 liblzf1 libpcre2-8-0 libstemmer0d liburing2 libzstd1 $libraries $tools-tools
 rm -rf /var/lib/apt/lists/*

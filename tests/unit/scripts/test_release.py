@@ -37,7 +37,8 @@ STEPS = {
     "scripts/setup": "",
     "tests/package/root": "",
     "tests/package/life": 'ls "$2"\n',
-    "scripts/archive": 'echo programs >"$1/kvstash-1.2.3-linux-amd64.tar.gz"\n',
+    "scripts/archive": 'for end in .tar.gz -sources.tar; do\n'
+                       'echo programs >"$1/kvstash-1.2.3-linux-amd64$end"; done\n',
     "tests/package/archive": 'ls "$1"; [ $# = 1 ]\n',
     **{"tests/package/" + name: ""
        for name in ("container", "group", "compose", "other-images", "image-upgrade")},
@@ -113,7 +114,7 @@ def makes_files_and_a_tag(r):
     sums = (files / "SHA256SUMS").read_text()
     assert set(sums.split()[1::2]) == {
         "kvstash-1.2.3.tar.xz", "kvstash-1.2.3-linux-amd64.tar.gz", "kvstash_1_all.deb",
-        "kvstash-dbgsym_1_all.deb"}, sums
+        "kvstash-1.2.3-linux-amd64-sources.tar", "kvstash-dbgsym_1_all.deb"}, sums
     subprocess.run(["sha256sum", "--quiet", "-c", "SHA256SUMS"], cwd=files, check=True)
     assert sums in r.git("cat-file", "tag", "v1.2.3")
     r.commit()
