@@ -159,6 +159,7 @@ is_there(struct survey_file *f, mode_t *mode)
     if (stat(f->path, &st) == 0) {
         f->changed_ns = ns_of(st.st_ctim);
         f->put_ns = put_ns(f->path);
+        f->written_ns = ns_of(st.st_mtim);
         *mode = st.st_mode;
         f->there = true;
         f->bytes = S_ISREG(st.st_mode) ? (uint64_t)st.st_size : 0;

@@ -41,7 +41,7 @@ struct survey_file {
     /* wall clock, by the file system. When it got its name or its content, whichever was later: no later than that; and when anything about
      * it was changed, the owner too */
     int64_t put_ns, changed_ns;
-    int64_t written_ns;      /* of a log: the last write to any of its files; wall clock */
+    int64_t written_ns;      /* the last write to it, or to any file of a log; wall clock */
     char path[LOADING_PATH_MAX]; /* RDB file, manifest, or old append-only file; filled also if it is not there */
     char kept[LOADING_PATH_MAX]; /* of the directory's snapshot: the name under which it stays if it is passed over */
     char why[SURVEY_WHY_MAX];    /* not "": it cannot be used, in a sentence with file and remedy */

@@ -201,6 +201,14 @@ from_log(struct boot_choice *c, const struct boot_facts *f, const char *why)
     }
 }
 
+/* Has another program, such as Redis with appendonly yes, written the log after the snapshot? Such a log tells no position, and a copy
+ * may have changed the files' times. So the operator must choose. */
+static bool
+is_later_foreign_log(const struct survey_file *log, const struct survey_file *rdb)
+{
+    return log->there && !log->why[0] && (!log->ours || log->continued) && rdb->there && log->written_ns > rdb->written_ns;
+}
+
 static void
 from_snapshot(struct boot_choice *c, const struct boot_facts *f, const char *why)
 {
@@ -212,13 +220,16 @@ from_snapshot(struct boot_choice *c, const struct boot_facts *f, const char *why
                 "server and start once with --restore-from that file", s->rdb.path, s->rdb.kept);
         return;
     }
+    const struct survey_file *log = s->log.there ? &s->log : &s->log_old;
     if (s->rdb.why[0])
         say(c, BOOT_REFUSE, "%s", s->rdb.why);
+    else if (f->allows_log && is_later_foreign_log(log, &s->rdb))
+        say(c, BOOT_REFUSE, "another program wrote the append-only file %s after the snapshot %s, which may lack its last writes; to load the "
+            "append-only file, set appendonly yes; to load the snapshot, move the append-only file away", log->path, s->rdb.path);
     else if (s->rdb.there)
         load(c, LOADING_RDB, &s->rdb, why);
     else
         say(c, BOOT_EMPTY, "starting empty: there is neither a live region nor the snapshot %s", s->rdb.path);
-    const struct survey_file *log = s->log.there ? &s->log : &s->log_old;
     if (c->what != BOOT_REFUSE && f->allows_log && s->log.why[0])
         warn(c, "the append-only file is kept but NOT loaded, so the server may lack the writes since its last snapshot. %s", s->log.why);
     if (c->what == BOOT_REFUSE || f->appendonly || !log->there || log->why[0] || f->log_is_unfit || outdates_default_log(s))

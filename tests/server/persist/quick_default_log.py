@@ -285,6 +285,22 @@ def log_of_a_forgotten_option_is_loaded_and_stays():
                 assert glob.glob(server.dir + "/appendonlydir*/*.manifest")
 
 
+def later_log_of_redis_is_not_passed_over():
+    with default_server() as server, harness.Redis("--appendonly", "yes") as redis:
+        put(redis, "saved")
+        assert redis.command("SAVE") == "OK"
+        os.utime(redis.dir + "/dump.rdb", (0, time.time() - 60))
+        put(redis, "logged")
+        server.stop()
+        shutil.copytree(redis.dir, server.dir, dirs_exist_ok=True,
+                        ignore=shutil.ignore_patterns("*log"))
+        with contextlib.suppress(AssertionError):
+            server.start()
+        assert server.wait_end() != 0 and "set appendonly yes" in server.read_log()
+        server.options = ["--appendonly", "yes"]
+        assert restarted(server) == "logged"
+
+
 def appendonly_no_loads_no_log():
     with default_server() as server:
         put(server, "logged")
@@ -336,7 +352,7 @@ def main():
                  log_of_a_forgotten_option_is_loaded_and_stays, appendonly_no_loads_no_log,
                  spoiled_log_does_not_beat_the_snapshot, copy_of_the_last_snapshot_is_kept,
                  save_removes_deleted_values_from_the_log, lone_log_does_not_return_for_ever,
-                 log_that_cannot_run_names_the_way_out,
+                 log_that_cannot_run_names_the_way_out, later_log_of_redis_is_not_passed_over,
                  copy_of_the_directory_restores_its_newest_data):
         harness.case(case)
 

@@ -523,6 +523,20 @@ Test(boot, default_log_is_loaded_only_if_it_continues_the_snapshot)
     cr_assert_gt(loads, 0);
 }
 
+Test(boot, later_log_of_another_program_needs_a_choice)
+{
+    for (unsigned i = 0; i < (FILES - 1) * 8; i++) {
+        const bool is_later = i & 1, is_auto = i & 2, is_single_file = i & 4;
+        struct boot_facts f = default_facts(BOOT_OTHERS, ABSENT, OWN + i / 8, LAST_SAVE_NO_LOG);
+        struct survey_file *log = is_single_file ? &survey.log_old : &survey.log;
+        make_file(log, FOREIGN, "/d/log");
+        log->written_ns = survey.rdb.written_ns + is_later;
+        f.allows_log = f.default_log = is_auto;
+        boot_decide(&choice, &f);
+        cr_assert_str_eq(shown(), is_later && is_auto ? "X" : "F", "case %u", i);
+    }
+}
+
 Test(boot, default_log_beside_a_region)
 {
     static const struct {
