@@ -160,6 +160,13 @@ tell_number(uint64_t number, const char *what)
         plain_printf(stderr, "  %" PRIu64 " %s\n", number, what);
 }
 
+/* A later command of a log may have extended each of these, also those of the keys in its base. */
+static uint64_t
+passed_times(const struct import *m)
+{
+    return m->late + (m->pipe.counts.commands > 0 ? m->pipe.counts.expired : 0);
+}
+
 static void
 tell(const struct import *m)
 {
@@ -179,8 +186,8 @@ tell(const struct import *m)
     tell_number(c->expired, "left out: already expired");
     tell_number(m->filtered, "left out: excluded by a filter");
     tell_number(c->doubtful, "were sent by an earlier run but not acknowledged: the keys exist, and commands were applied once or twice");
-    tell_number(m->late, "commands set an expiry time in the past: those keys expired at once, even if a later command extended the time. To keep "
-                         "them, load the file into a server and import from there");
+    tell_number(passed_times(m), "expiry times have passed: those keys expired at once, even if a later command extended the time. To keep "
+                                 "them, load the file into a server and import from there");
     tell_number(m->split_rules, "compaction rules join time series in different slots, and end when these are on different nodes: give both "
                                 "keys one hash tag with RENAME on the source server, and import again");
     if (m->pipe.timeless > 0)
@@ -203,7 +210,7 @@ end(struct import *m, const char *why)
                      ? "commands after the refused one may have been run already: empty the server and start again"
                      : "run `kvstash-cli import --resume` with the same file and filters to continue");
     tell(m);
-    bool complete = why == NULL && m->pipe.counts.rejected + m->pipe.timeless + m->split_rules == 0 && m->source->warning[0] == '\0';
+    bool complete = why == NULL && m->pipe.counts.rejected + m->pipe.timeless + m->split_rules + passed_times(m) == 0 && m->source->warning[0] == '\0';
     return complete ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
