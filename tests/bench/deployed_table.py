@@ -106,15 +106,18 @@ def mean(rows: list[Row]) -> spread.Ratio:
 
 
 def for_manual(rows: list[Row]) -> list[str]:
-    """The means, the worst row, and all rows above LISTED_ABOVE, within the manual's columns."""
+    """The means, the worst even row, and all rows above LISTED_ABOVE, in the manual's columns."""
     rows = sorted(rows, key=lambda row: row.ratio.median, reverse=True)
     even = [row for row in rows if row.is_even]
-    means = (f"{manual.DEPLOYED}: geometric mean", rows), ("rows with equal log and waits", even)
+    uneven = [row for row in rows if not row.is_even]
+    means = ("both log and wait alike", even), ("only kv-stash logs, or waits for replicas", uneven)
     listed = [line(row.name, *map(row.promise, PROMISES), row.marked_ratio, row.pair("p99_us"))
               for row in rows if row.ratio.median > LISTED_ABOVE]
     return [*head("what", "the better peer", "ratio"),
-            *(line(what, "that of each row", mean(those)) for what, those in means if those),
-            line(f"{manual.WORST_DEPLOYED}: {rows[0].name}", rows[0].peer, rows[0].ratio),
+            *(line(f"{manual.DEPLOYED}: {what}", "that of each row", mean(those))
+              for what, those in means if those),
+            *(line(f"{manual.WORST_DEPLOYED}: {row.name}, both alike", row.peer, row.ratio)
+              for row in even[:1]),
             "", f"Of {len(rows)} rows, {sum(row.ratio.wins for row in rows)} win, "
                 f"{sum(row.ratio.loses for row in rows)} lose, and {len(listed)} are above "
                 f"{LISTED_ABOVE}. {sum(not row.is_stable for row in rows)} did not become stable "

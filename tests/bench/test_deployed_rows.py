@@ -62,6 +62,13 @@ def a_row_shows_its_promises_and_its_stability():
     assert str(deployed_table.mean([steady, noisy])) == "4.00 (4.00–4.00)"
 
 
+def headlines_compare_like_with_like():
+    even = Row("a", "us", {OURS: [Sample(2, 0, 0)] * 5, "peer": [Sample(1, 0, 0)] * 5})
+    alike, unlike, worst = deployed_table.for_manual([even, row_of("b", [8] * 5)])[2:5]
+    assert "alike" in alike and "| 2.00 " in alike and "| 2.00 " in worst
+    assert "only kv-stash" in unlike and "| 8.00 " in unlike
+
+
 def names_are_unique_and_fit_the_manual():
     names = [name for trial in deployed.TRIALS for name in trial.rows]
     assert len(set(names)) == len(names)
@@ -73,6 +80,7 @@ def main():
     harness.case(rounds_are_added_until_all_rows_are_stable)
     harness.case(the_range_holds_the_true_median)
     harness.case(a_row_shows_its_promises_and_its_stability)
+    harness.case(headlines_compare_like_with_like)
     harness.case(names_are_unique_and_fit_the_manual)
 
 
