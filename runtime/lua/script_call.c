@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "runtime/lua/script_api.h"
+#include "runtime/lua/script_libs.h"
 #include "runtime/lua/script_reply.h"
 #include "runtime/lua/script_run.h"
 #include "runtime/lua/script_vm.h"
@@ -93,6 +94,8 @@ call_and_reply(lua_State *lua)
     const struct script_run *r = vm->owner->run;
     struct cmd *c = r->block.outer;
     int keys = SCRIPT_FIRST_KEY + r->what->nkeys;
+    if (vm->has_json_settings)
+        script_json_reset(lua);
     script_api_push_explain(lua);
     int explain = lua_gettop(lua);
     lua_rawgeti(lua, LUA_REGISTRYINDEX, r->what->function);

@@ -5,6 +5,8 @@
  * back at once, and the one that a decode loses when Lua's memory runs out in the middle is freed
  * before the next. The linker's --wrap shows that one here.
  *
+ * All scripts of a process share the library, so its settings are reset after a script has used one.
+ *
  * Process: any that runs scripts. Locks: none. Fails: errors of the script.
  */
 #include <limits.h>
@@ -176,18 +178,73 @@ json_encode(lua_State *lua)
     return results;
 }
 
-/* ---- the library ----------------------------------------------------------------------------- */
+/* ---- settings -------------------------------------------------------------------------------- */
 
-#if LUA_VERSION_NUM >= 503
+static const char defaults; /* key: a table with the first values of each function of a setting */
+
+static int
+json_setting(lua_State *lua)
+{
+    script_vm_of(lua)->has_json_settings = true;
+    return script_call_wrapped(lua);
+}
+
 /* Lua 5.1 has no stack for more levels, which is what ends the library's recursion there. */
 static int
 json_max_depth(lua_State *lua)
 {
-    if (!lua_isnoneornil(lua, 1))
+    if (LUA_VERSION_NUM >= 503 && !lua_isnoneornil(lua, 1))
         luaL_argcheck(lua, luaL_checknumber(lua, 1) <= LEVELS_MAX, 1, "at most 8000 levels");
-    return script_call_wrapped(lua);
+    return json_setting(lua);
 }
-#endif
+
+static const luaL_Reg settings[] = {
+    {"decode_array_with_array_mt", json_setting},
+    {"decode_invalid_numbers", json_setting},
+    {"decode_max_depth", json_max_depth},
+    {"encode_invalid_numbers", json_setting},
+    {"encode_keep_buffer", json_setting},
+    {"encode_max_depth", json_max_depth},
+    {"encode_number_precision", json_setting},
+    {"encode_sparse_array", json_setting},
+    {NULL, NULL},
+};
+
+/* Of the table on top. Without arguments each function returns its values. */
+static void
+keep_defaults(lua_State *lua)
+{
+    int library = lua_gettop(lua);
+    lua_newtable(lua);
+    for (const luaL_Reg *setting = settings; setting->name; setting++) {
+        lua_getfield(lua, library, setting->name);
+        lua_newtable(lua);
+        int values = lua_gettop(lua);
+        lua_pushvalue(lua, values - 1);
+        lua_call(lua, 0, LUA_MULTRET);
+        while (lua_gettop(lua) > values)
+            lua_rawseti(lua, values, lua_gettop(lua) - values);
+        lua_rawset(lua, library + 1);
+    }
+    script_vm_keep(lua, &defaults);
+}
+
+void
+script_json_reset(lua_State *lua)
+{
+    script_vm_push_kept(lua, &defaults);
+    for (lua_pushnil(lua); lua_next(lua, -2); lua_pop(lua, 1)) {
+        int values = lua_gettop(lua), count = (int)lua_objlen(lua, values);
+        lua_pushvalue(lua, values - 1);
+        for (int i = 1; i <= count; i++)
+            lua_rawgeti(lua, values, i);
+        lua_call(lua, count, 0);
+    }
+    lua_pop(lua, 1);
+    script_vm_of(lua)->has_json_settings = false;
+}
+
+/* ---- the library ----------------------------------------------------------------------------- */
 
 /* Of the table on top. */
 static void
@@ -202,10 +259,8 @@ put_functions(lua_State *lua)
     lua_pushcclosure(lua, json_encode, UPVALUES);
     lua_setfield(lua, library, "encode");
     script_json_array_open(lua);
-#if LUA_VERSION_NUM >= 503
-    script_wrap_function(lua, "decode_max_depth", json_max_depth);
-    script_wrap_function(lua, "encode_max_depth", json_max_depth);
-#endif
+    for (const luaL_Reg *setting = settings; setting->name; setting++)
+        script_wrap_function(lua, setting->name, setting->func);
 }
 
 static int
@@ -223,5 +278,6 @@ script_json_open(lua_State *lua)
     lua_getglobal(lua, "cjson");
     put_functions(lua);
     script_wrap_function(lua, "new", json_new);
+    keep_defaults(lua);
     lua_pop(lua, 1);
 }

@@ -29,6 +29,8 @@ extern const luaL_Reg script_msgpack_functions[];
 
 void script_base_open(lua_State *lua); /* functions that respect views; pcall, load */
 void script_json_open(lua_State *lua);
+/* Gives cjson its default settings again. */
+void script_json_reset(lua_State *lua);
 
 /* ---- cjson's arrays with a metatable (script_json_array.c) ---- */
 

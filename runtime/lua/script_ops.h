@@ -50,8 +50,9 @@ struct script_vm {
     size_t collect_at; /* bytes in use at which garbage is collected at once */
     /* The state of math.random (script_random.h). It is restored before a script runs again. */
     uint64_t random;
-    script_look look; /* NULL: no check */
-    bool stopped;     /* every instruction raises an error, whatever the script catches */
+    bool has_json_settings; /* a script may have changed those of cjson */
+    script_look look;       /* NULL: no check */
+    bool stopped;           /* every instruction raises an error, whatever the script catches */
 };
 
 /* The bytes that a VM may take, if `share` bytes are left for it. To fill more than 1 GB takes

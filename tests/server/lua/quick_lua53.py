@@ -121,6 +121,26 @@ def on_every_worker(server):
         assert b.command("EVALSHA", a.command("SCRIPT", "LOAD", script), 0) == 1 << 50
 
 
+def json_settings_end_with_their_script(c):
+    changes = {"decode_array_with_array_mt": "true", "decode_invalid_numbers": "false",
+               "decode_max_depth": "1", "encode_invalid_numbers": "'null'",
+               "encode_keep_buffer": "false", "encode_max_depth": "1",
+               "encode_number_precision": "2", "encode_sparse_array": "true, 3, 4"}
+    for mark in ("#!lua", "#!lua5.3"):
+        for name, values in changes.items():
+            show = "return cjson.new().encode({cjson.%s()})" % name
+            change = "cjson.%s(%s) " % (name, values)
+            scripts = [show, change + show, show, change + "error('x')", show]
+            library = mark + " name=json\n" + "".join(
+                "redis.register_function('j%d', function() %s end)" % s for s in enumerate(scripts))
+            assert c.command("FUNCTION", "LOAD", "REPLACE", library) == b"json"
+            for calls in ([["EVAL", mark + "\n" + script, 0] for script in scripts],
+                          [["FCALL", "j%d" % i, 0] for i in range(len(scripts))]):
+                first, changed, later, _, last = c.pipeline(calls)
+                assert changed != first == later == last, (calls, first, changed, later, last)
+    assert c.command("FUNCTION", "DELETE", "json") == "OK"
+
+
 def can_be_killed(server):
     runs, asks = server.connect_all()
     for script in ENDLESS:
@@ -193,6 +213,7 @@ def main():
     with harness.Kvstash("--busy-reply-threshold", 20, saves=True) as server:
         with server.connect(timeout=harness.WAIT_S) as c:
             answers(c)
+            json_settings_end_with_their_script(c)
         on_every_worker(server)
         can_be_killed(server)
         outlive_all(server)
