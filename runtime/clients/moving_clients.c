@@ -80,9 +80,10 @@ static bool
 parse_session_text(struct client_sh *to, const char *words, size_t n)
 {
     const char *end = words + n, *name = words + strlen(words) + 1;
-    if (name >= end || name + strlen(name) >= end)
+    if (name >= end)
         return false;
-    const char *requests = name + strlen(name) + 1;
+    const char *name_end = name + strlen(name); /* WORDS_READ may have cut a long name */
+    const char *requests = name_end < end ? name_end + 1 : end;
     snprintf(to->user, sizeof to->user, "%.*s", CLIENTS_USER_MAX - 1, *words ? words : ACL_DEFAULT);
     snprintf(to->name, sizeof to->name, "%.*s", CLIENTS_NAME_MAX - 1, name);
     return cmd_client_options_describe_saved(

@@ -205,6 +205,17 @@ def listed_on_its_way(server):
         assert c.read() is None
 
 
+def listed_with_a_long_name(server):
+    with server.connect() as c, server.connect() as asker:
+        assert c.command("CLIENT", "SETNAME", "n" * 5000) == "OK"
+        number = c.command("CLIENT", "ID")
+        name = listed(asker, number)["name"]
+        with on_its_way(server, c, number, LONG):
+            fields = listed(asker, number)
+        assert fields.get("name") == name, fields
+        assert c.read() is None
+
+
 def loses_its_user_on_its_way(server):
     assert server.command("ACL", "SETUSER", "u", "on", "nopass", "~*", "+@all") == "OK"
     with server.connect() as c, server.connect() as admin, server.connect() as other:
@@ -326,6 +337,7 @@ def main():
         harness.case(killed_on_its_way, server)
         harness.case(last_command_comes_back, server)
         harness.case(listed_on_its_way, server)
+        harness.case(listed_with_a_long_name, server)
         harness.case(loses_its_user_on_its_way, server)
         harness.case(traces_go_along, server)
         harness.case(looks_count_once, server)
