@@ -9,6 +9,7 @@
 #include "search/aggregate/ft_group.h"
 #include "search/aggregate/ft_pipeline.h"
 #include "search/aggregate/ft_reducers.h"
+#include "search/aggregate/ft_renew.h"
 #include "search/base/ft_top.h"
 
 /* ---- reading ---- */
@@ -104,25 +105,11 @@ static bool
 add_match(void *pipeline, const struct ft_match *match)
 {
     struct ft_pipeline *p = pipeline;
-    struct ft_value *values = ft_alloc(p->work, p->frame->count, sizeof *values);
+    struct ft_value *values = ft_alloc(p->work, p->frame->count + 1, sizeof *values);
     if (!values || !(p->rows.at = ft_grow(p->work, p->rows.at, p->rows.count, sizeof *p->rows.at)))
         return false;
-    p->rows.at[p->rows.count++] = (struct ft_record){*match, values};
+    p->rows.at[p->rows.count++] = (struct ft_record){.match = *match, .values = values};
     return ft_step(p->work, 2 + p->frame->count);
-}
-
-static bool
-load_from_key(void *pipeline, const struct ft_source *source)
-{
-    struct ft_pipeline *p = pipeline;
-    bool all_matches = p->plan->query->options.dialect >= 3;
-    for (uint32_t i = 0; i < p->frame->count; i++) {
-        const struct ft_slot *slot = &p->frame->slots[i];
-        if (p->states[i] == FT_WANTED && slot->origin == FT_FROM_KEY &&
-            !ft_property_load(&slot->property, source, all_matches, &p->row->values[i], p->work))
-            return false;
-    }
-    return true;
 }
 
 struct null_check {
@@ -154,6 +141,8 @@ load_slot(struct ft_pipeline *p, uint32_t number)
         const struct ft_match *match = &p->rows.at[i].match;
         struct ft_value *value = &p->rows.at[i].values[number];
         if (slot->origin == FT_FROM_INDEX) {
+            if (p->rows.at[i].is_renewed)
+                continue;
             struct null_check check = {&slot->property, value, p->work};
             if (ft_reader_read(&reader, match, value, p->work) && value->kind == FT_ABSENT &&
                 slot->is_operand && p->plan->query->schema->on_json)
@@ -178,11 +167,89 @@ want_slot(struct ft_pipeline *p, uint32_t number)
         p->states[number] = FT_WANTED;
 }
 
+struct hash_copy {
+    struct buf items; /* of struct ft_value */
+    struct ft_work *work;
+};
+
+static bool
+copy_field(void *arg, struct ft_text name, struct ft_text value)
+{
+    struct hash_copy *copy = arg;
+    struct ft_value both[] = {ft_string(name), ft_string(value)};
+    if (!ft_keep(copy->work, &both[0].text) || !ft_keep(copy->work, &both[1].text))
+        return false;
+    buf_append(&copy->items, both, sizeof both);
+    return ft_step(copy->work, 2 + value.len / 64);
+}
+
+static bool
+load_hash(const struct ft_source *source, struct ft_value *list, struct ft_work *w)
+{
+    struct hash_copy copy = {.work = w};
+    source->each_field(source->arg, copy_field, &copy);
+    *list = (struct ft_value){.kind = FT_LIST, .count = copy.items.len / sizeof *list};
+    if (buf_failed(&copy.items))
+        ft_fail_memory(w);
+    else if (list->count && (list->items = ft_alloc_raw(w, list->count, sizeof *list)))
+        memcpy(list->items, copy.items.data, copy.items.len);
+    buf_destroy(&copy.items);
+    return !w->stop;
+}
+
+/* One row while its key is read. */
+struct row_reading {
+    const struct ft_pipeline *pipeline;
+    struct ft_record *row;
+    bool stays; /* its key is there, and passes */
+};
+
+static bool
+load_from_key(void *reading, const struct ft_source *source)
+{
+    struct row_reading *r = reading;
+    const struct ft_pipeline *p = r->pipeline;
+    struct ft_value *values = r->row->values;
+    const bool all_matches = p->plan->query->options.dialect >= 3;
+    r->stays = !source->may_be_newer || ft_renew_row(p, r->row, source);
+    if (!r->stays)
+        return !p->work->stop;
+    for (uint32_t i = 0; i < p->frame->count; i++) {
+        const struct ft_slot *slot = &p->frame->slots[i];
+        if (p->states[i] == FT_WANTED && slot->origin == FT_FROM_KEY &&
+            !ft_property_load(&slot->property, source, all_matches, &values[i], p->work))
+            return false;
+    }
+    return !p->wants_hash || load_hash(source, &values[p->frame->count], p->work);
+}
+
+static bool run_sort(struct ft_pipeline *p, const struct ft_step *step);
+
+static bool
+load_from_keys(struct ft_pipeline *p)
+{
+    bool has_renewed = false;
+    size_t kept = 0;
+    for (size_t i = 0; i < p->rows.count; i++) {
+        struct row_reading r = {p, &p->rows.at[i], false};
+        if (!ft_match_read_key(p->view, &r.row->match, load_from_key, &r, p->work))
+            return false;
+        has_renewed |= r.row->is_renewed || !r.stays;
+        if (r.stays)
+            p->rows.at[kept++] = *r.row;
+    }
+    p->total -= p->rows.count - kept;
+    p->rows.count = kept;
+    if (has_renewed && p->view->has_renewed)
+        *p->view->has_renewed = true;
+    return !has_renewed || !p->last_sort || run_sort(p, p->last_sort);
+}
+
 bool
 ft_pipeline_load(struct ft_pipeline *p)
 {
     const struct ft_frame *first = &p->plan->frame;
-    bool reads_keys = false;
+    bool reads_keys = p->wants_hash && p->view;
     for (uint32_t i = 0; i < first->count; i++) {
         if (p->states[i] != FT_WANTED || first->slots[i].origin == FT_COMPUTED)
             continue;
@@ -191,11 +258,8 @@ ft_pipeline_load(struct ft_pipeline *p)
         else if (!load_slot(p, i))
             return false;
     }
-    for (size_t i = 0; reads_keys && i < p->rows.count; i++) {
-        p->row = &p->rows.at[i];
-        if (!ft_match_read_key(p->view, &p->row->match, load_from_key, p, p->work))
-            return false;
-    }
+    if (reads_keys && !load_from_keys(p))
+        return false;
     for (uint32_t i = 0; i < first->count; i++)
         if (p->states[i] == FT_WANTED)
             p->states[i] = FT_LOADED;
@@ -279,8 +343,10 @@ ft_pipeline_step(struct ft_pipeline *p, const struct ft_step *step)
     switch (step->kind) {
     case FT_APPLY:
     case FT_FILTER:
+        p->expressions_end = (uint32_t)(step - p->plan->steps) + 1;
         return run_expression(p, step);
     case FT_SORT:
+        p->last_sort = step;
         return run_sort(p, step);
     case FT_LIMIT:
         run_limit(&p->rows, step);
@@ -347,59 +413,44 @@ keep_value(struct ft_value *v, struct ft_work *w)
 }
 
 static bool
-show_cell(struct ft_pipeline *p, struct ft_text name, struct ft_value value)
+has_cell(const struct ft_frame *frame, const struct ft_record *row, uint32_t slot)
 {
-    struct ft_row *row = p->shown;
-    if (!keep_value(&value, p->work) ||
-        !(row->cells = ft_grow(p->work, row->cells, row->count, sizeof *row->cells)))
-        return false;
-    row->cells[row->count++] = (struct ft_cell){name, value};
-    return ft_step(p->work, 2);
+    return !frame->slots[slot].hidden && row->values[slot].kind != FT_ABSENT;
 }
 
 static bool
-show_hash_field(void *pipeline, struct ft_text name, struct ft_text value)
+is_shown_slot(const struct ft_frame *frame, struct ft_text name)
 {
-    struct ft_pipeline *p = pipeline;
-    for (uint32_t i = 0; i < p->frame->count; i++)
-        if (!p->frame->slots[i].hidden && ft_text_equal(p->frame->slots[i].name, name))
+    for (uint32_t i = 0; i < frame->count; i++)
+        if (!frame->slots[i].hidden && ft_text_equal(frame->slots[i].name, name))
             return true;
-    return ft_step(p->work, p->frame->count) && ft_keep(p->work, &name) &&
-        show_cell(p, name, ft_string(value));
+    return false;
 }
 
 static bool
-show_hash(void *pipeline, const struct ft_source *source)
+show_row(struct ft_pipeline *p, const struct ft_record *row, struct ft_row *shown)
 {
-    struct ft_pipeline *p = pipeline;
-    source->each_field(source->arg, show_hash_field, p);
-    return !p->work->stop;
-}
-
-static bool
-show_all_fields(struct ft_pipeline *p, const struct ft_record *row)
-{
-    if (p->view)
-        return ft_match_read_key(p->view, &row->match, show_hash, p, p->work);
-    const struct ft_value *hash = &row->values[p->frame->count];
-    for (size_t i = 0; i + 1 < hash->count; i += 2)
-        if (!show_hash_field(p, hash->items[i].text, hash->items[i + 1].text))
-            return false;
-    return true;
-}
-
-static bool
-show_row(struct ft_pipeline *p, const struct ft_record *row)
-{
-    for (uint32_t i = 0; i < p->frame->count; i++) {
-        const struct ft_slot *slot = &p->frame->slots[i];
-        if (!slot->hidden && row->values[i].kind != FT_ABSENT &&
-            !show_cell(p, slot->name, row->values[i]))
+    const struct ft_frame *frame = p->frame;
+    const struct ft_value hash = p->wants_hash ? row->values[frame->count] : (struct ft_value){0};
+    const size_t fields = hash.kind == FT_LIST ? hash.count / 2 : 0;
+    size_t most = fields;
+    for (uint32_t i = 0; i < frame->count; i++)
+        most += has_cell(frame, row, i);
+    if (!(shown->cells = ft_alloc_raw(p->work, most, sizeof *shown->cells)))
+        return false;
+    for (uint32_t i = 0; i < frame->count; i++) {
+        if (!has_cell(frame, row, i))
+            continue;
+        shown->cells[shown->count] = (struct ft_cell){frame->slots[i].name, row->values[i]};
+        if (!keep_value(&shown->cells[shown->count++].value, p->work))
             return false;
     }
-    bool shows_hash = p->plan->load_all && p->frame == &p->plan->frame &&
-        !p->plan->query->schema->on_json;
-    return ft_step(p->work, 1 + p->frame->count) && (!shows_hash || show_all_fields(p, row));
+    for (size_t i = 0; i < fields && ft_step(p->work, frame->count); i++) {
+        const struct ft_cell cell = {hash.items[2 * i].text, hash.items[2 * i + 1]};
+        if (!is_shown_slot(frame, cell.name))
+            shown->cells[shown->count++] = cell;
+    }
+    return ft_step(p->work, 1 + frame->count + 2 * most);
 }
 
 bool
@@ -428,16 +479,16 @@ ft_pipeline_finish(struct ft_pipeline *p, uint32_t first_step, struct ft_table *
     for (uint32_t i = 0; i < p->frame->count; i++)
         if (!p->frame->slots[i].hidden)
             want_slot(p, i);
+    p->wants_hash = p->plan->load_all && p->frame == &p->plan->frame &&
+        !p->plan->query->schema->on_json;
+    if (!ft_pipeline_load(p))
+        return false;
     *table = (struct ft_table){
         p->total, ft_alloc(p->work, p->rows.count, sizeof *table->rows), p->rows.count};
-    if (!table->rows || !ft_pipeline_load(p))
-        return false;
-    for (size_t i = 0; i < p->rows.count; i++) {
-        p->shown = &table->rows[i];
-        if (!show_row(p, &p->rows.at[i]))
+    for (size_t i = 0; table->rows && i < p->rows.count; i++)
+        if (!show_row(p, &p->rows.at[i], &table->rows[i]))
             return false;
-    }
-    return true;
+    return table->rows != NULL;
 }
 
 bool

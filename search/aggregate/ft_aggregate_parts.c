@@ -8,7 +8,6 @@
 #include "search/aggregate/ft_pipeline.h"
 #include "search/aggregate/ft_reducers.h"
 #include "search/query/ft_pack.h"
-#include "search/query/ft_property.h"
 
 /* Shards and coordinator derive the same from the plan. */
 struct division {
@@ -94,30 +93,19 @@ halve_group(struct ft_step *step, enum ft_phase phase, struct ft_work *w)
 
 /* ---- a shard ---- */
 
-struct hash_packer {
-    struct buf *out;
-    struct ft_work *work;
-};
-
 static bool
-pack_field(void *packer, struct ft_text name, struct ft_text value)
+pack_hash(struct buf *out, const struct ft_value *list, struct ft_work *w)
 {
-    const struct hash_packer *h = packer;
-    const struct ft_value both[] = {ft_string(name), ft_string(value)};
-    return ft_pack_value(h->out, &both[0], h->work) && ft_pack_value(h->out, &both[1], h->work);
-}
-
-static bool
-pack_hash(void *packer, const struct ft_source *source)
-{
-    source->each_field(source->arg, pack_field, packer);
-    return !((struct hash_packer *)packer)->work->stop;
+    for (size_t i = 0; i < list->count; i++)
+        if (!ft_pack_value(out, &list->items[i], w))
+            return false;
+    return ft_pack_value(out, &(struct ft_value){0}, w);
 }
 
 static bool
 pack_rows(struct ft_pipeline *p, const struct division *d, struct buf *out)
 {
-    struct hash_packer packer = {out, p->work};
+    p->wants_hash = d->sends_hash;
     for (uint32_t i = 0; !d->sends_groups && i < d->width; i++)
         if (d->is_sent[i] && p->states[i] == FT_UNLOADED)
             p->states[i] = FT_WANTED;
@@ -131,9 +119,7 @@ pack_rows(struct ft_pipeline *p, const struct division *d, struct buf *out)
         for (uint32_t k = 0; k < d->width; k++)
             if (d->is_sent[k] && !ft_pack_value(out, &row->values[k], p->work))
                 return false;
-        if (d->sends_hash &&
-            !(ft_match_read_key(p->view, &row->match, pack_hash, &packer, p->work) &&
-                ft_pack_value(out, &(struct ft_value){0}, p->work)))
+        if (d->sends_hash && !pack_hash(out, &row->values[d->width], p->work))
             return false;
     }
     return !p->work->stop;
@@ -199,7 +185,8 @@ static bool
 unpack_rows(struct unpack *in, const struct division *d, struct ft_records *rows, struct ft_work *w)
 {
     for (size_t n = unpack_count(in); n > 0 && ft_step(w, 8 + d->width); n--) {
-        struct ft_record row = {ft_unpack_match(in), ft_alloc(w, d->width + 1, sizeof *row.values)};
+        struct ft_record row = {
+            .match = ft_unpack_match(in), .values = ft_alloc(w, d->width + 1, sizeof *row.values)};
         if (!row.values || !(rows->at = ft_grow(w, rows->at, rows->count, sizeof row)))
             return false;
         for (uint32_t k = 0; k < d->width; k++)

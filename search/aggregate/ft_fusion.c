@@ -270,6 +270,12 @@ rank_match(void *ranking, const struct ft_match *match)
     return !ft_top_wants(&r->top, match) || ft_top_add(&r->top, match, r->work);
 }
 
+const struct ft_query *
+ft_fusion_vector_query(const struct ft_plan *plan)
+{
+    return plan->fusion->vector_query;
+}
+
 /* The nearest are never more than the window. */
 bool
 ft_fusion_find(const struct ft_plan *plan, const struct ft_view *view, unsigned list,
@@ -283,8 +289,8 @@ ft_fusion_find(const struct ft_plan *plan, const struct ft_view *view, unsigned 
         return false;
     *rows = (struct ft_records){ft_alloc(w, r.top.count + 1, sizeof *rows->at), r.top.count};
     for (size_t i = 0; rows->at && i < r.top.count && ft_step(w, 2 + plan->frame.count); i++)
-        rows->at[i] = (struct ft_record){((struct ft_match *)r.top.items)[i],
-            ft_alloc(w, plan->frame.count, sizeof *rows->at->values)};
+        rows->at[i] = (struct ft_record){.match = ((struct ft_match *)r.top.items)[i],
+            .values = ft_alloc(w, plan->frame.count + 1, sizeof *rows->at->values)};
     return !w->stop;
 }
 

@@ -18,6 +18,8 @@
 /* Reads all words into an empty plan, which the caller then compiles. */
 bool ft_fusion_read(struct ft_plan *plan, const struct ft_schema *schema,
     struct ft_options *options, struct ft_args *a);
+/* The second query; the plan has the text's. */
+const struct ft_query *ft_fusion_vector_query(const struct ft_plan *plan);
 /* The rows of the first frame, the best one first. */
 bool ft_fusion_run(const struct ft_plan *plan, const struct ft_view *view, struct ft_records *rows,
     struct ft_work *w);

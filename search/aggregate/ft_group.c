@@ -66,7 +66,8 @@ add_group(struct grouper *g)
     if (!values || !g->groups.at)
         return false;
     memcpy(values, g->keys, g->step->key_count * sizeof *values);
-    g->groups.at[g->groups.count] = (struct ft_record){{.stamp = g->groups.count}, values};
+    g->groups.at[g->groups.count] = (struct ft_record){
+        .match.stamp = g->groups.count, .values = values};
     g->groups.count++;
     return true;
 }

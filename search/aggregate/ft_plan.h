@@ -39,7 +39,10 @@ struct ft_frame {
 
 struct ft_record {
     struct ft_match match; /* of a group only `stamp`: its number */
+    /* One for each slot. In the first frame one more follows: the hash for LOAD *, as a list of its
+     * names and values. */
     struct ft_value *values;
+    bool is_renewed; /* ft_renew.h: its values are newer than the match's document */
 };
 
 struct ft_records {

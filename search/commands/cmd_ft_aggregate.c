@@ -3,11 +3,15 @@
  * All rows are computed at once. A cursor stores those that the first reply does not have, already
  * in RESP, so reading it is copying.
  *
- * Process: workers. Locks: one key's shard at a time while rows are loaded; the home shard, in a
- * transaction, for a cursor. Crash: the transaction's.
+ * If a row's key has changed since the view, a short query runs again, as FT.SEARCH does. A long
+ * one keeps its renewed rows (ft_renew.h), because its third try would stop all writers.
+ *
+ * Process: workers. Locks: one key's shard at a time while rows are loaded, or all in a third try;
+ * the home shard, in a transaction, for a cursor. Crash: the transaction's.
  */
 #include "lib/base/clock.h"
 #include "lib/base/decimal.h"
+#include "runtime/long/exec_threshold.h"
 #include "search/aggregate/ft_aggregate.h"
 #include "search/aggregate/ft_aggregate_parts.h"
 #include "search/commands/cmd_ft.h"
@@ -208,11 +212,13 @@ compute_table(
     }
     if (!search_call_view(call, NULL, a->request.timeout_ms))
         return false;
-    if (!call->part)
-        return ft_aggregate_run(a, &call->view.ft, table, w);
-    return call->asked.only_counts
-        ? search_fanout_count(call, a->request.query)
-        : ft_aggregate_parts_pack(a, &call->view.ft, &call->part->out, w);
+    if (call->part && call->asked.only_counts)
+        return search_fanout_count(call, a->request.query);
+    if (!(call->part ? ft_aggregate_parts_pack(a, &call->view.ft, &call->part->out, w)
+                     : ft_aggregate_run(a, &call->view.ft, table, w)))
+        return false;
+    call->keys_changed = call->has_renewed && call->cmd->steps < EXEC_LONG_ELEMENTS;
+    return !call->keys_changed;
 }
 
 bool

@@ -10,6 +10,7 @@
 #include "search/commands/search_call.h"
 #include "search/commands/search_fanout.h"
 #include "search/query/ft_pack.h"
+#include "search/query/ft_property.h"
 #include "search/query/ft_search.h"
 #include "search/query/ft_search_parts.h"
 #include "search/store/search_key.h"
@@ -30,20 +31,26 @@ read_request(struct search_call *call, struct ft_request *request)
 
 /* ---- the rows' keys ---- */
 
-/* Sets keys_changed if the key is not the document that the view has. */
+/* Has the search read the rows' sort values from their keys? */
 static bool
-check_unchanged(struct search_call *call, const struct ft_hit *hit, const struct search_key *key)
+sorts_by_keys(const struct ft_request *request)
+{
+    return request->sorted && !ft_property_is_indexed(&request->sort);
+}
+
+/* Sets keys_changed if the key is not the document that the search has found and sorted. */
+static bool
+check_unchanged(struct search_call *call, const struct ft_request *request,
+    const struct ft_hit *hit, const struct search_key *key)
 {
     const struct ft_view *view = &call->view.ft;
-    struct ft_batch batch = {.schema = view->schema};
-    const struct ft_document *now = ft_batch_add(&batch, hit->key, 0, 0, &key->source, &call->work);
-    if (!now)
-        return false;
-    call->keys_changed = now->verdict != FT_FITS ||
-        (key->expiry_ms != 0 && view->now_ms > key->expiry_ms) ||
-        now->facts.fingerprint !=
-            ft_segment_facts(&view->segments[hit->segment], hit->document).fingerprint;
-    return !call->keys_changed;
+    const bool is_current = (key->expiry_ms == 0 || view->now_ms <= key->expiry_ms) &&
+        ft_match_is_current(view, &hit->rank.match, &key->source, &call->work) &&
+        (!sorts_by_keys(request) ||
+            ft_property_is_current(&request->sort, &key->source, request->dialect >= 3,
+                &hit->rank.sort_value, &call->work));
+    call->keys_changed = !is_current && call->work.stop == FT_STOP_NONE;
+    return is_current;
 }
 
 /* `unlocked`: others may have written since the view was taken. */
@@ -61,9 +68,10 @@ read_row(struct search_call *call, const struct ft_request *request, struct row 
             "ERR the index has a key that the database lacks: create the index again, and please "
             "report this");
     }
-    const bool ok = (!behind || check_unchanged(call, row->hit, &key)) &&
-        ft_search_content(
-            request, row->hit, &key.source, &row->hit->pairs, &row->hit->pair_count, &call->work);
+    const bool ok = (!behind || check_unchanged(call, request, row->hit, &key)) &&
+        (request->no_content ||
+            ft_search_content(request, row->hit, &key.source, &row->hit->pairs,
+                &row->hit->pair_count, &call->work));
     search_key_close(&key);
     return ok && call->work.stop == FT_STOP_NONE;
 }
@@ -146,7 +154,9 @@ find_hits(struct search_call *call, const struct ft_request *request, struct ft_
     if (!ft_search_run(request, &call->view.ft, result, &call->work) ||
         !cmd_step(call->cmd, result->count))
         return false;
-    if (request->no_content || result->count == 0)
+    const bool shows_keys = !request->no_content ||
+        (request->with_sort_keys && sorts_by_keys(request));
+    if (!shows_keys || result->count == 0)
         return true;
     struct row *rows = ft_alloc(&call->work, result->count, sizeof *rows);
     for (size_t i = 0; rows && i < result->count; i++)

@@ -147,13 +147,15 @@ search_call_read_key(void *arg, struct ft_text name, ft_read_fn *read, void *rea
     const struct engine *e = call->cmd->engine;
     const uint64_t position = search_key_position(e, name);
     const int64_t now_ms = call->view.ft.now_ms;
-    struct search_shards shard = {0};
+    const unsigned shard = shm_region_shard(e->region, position);
+    struct search_shards set = {0};
     struct search_key key;
     bool taken, ok = true;
-    search_shards_add(&shard, shm_region_shard(e->region, position));
-    if (!search_call_lock(call, &shard, &taken))
+    search_shards_add(&set, shard);
+    if (!search_call_lock(call, &set, &taken))
         return false;
     if (search_key_open(&key, e, call->index, name, position, now_ms, &call->work)) {
+        key.source.may_be_newer = taken && search_view_is_behind(&call->view, shard);
         ok = (key.expiry_ms != 0 && now_ms > key.expiry_ms) || read(read_arg, &key.source);
         search_key_close(&key);
     } else if (taken && call->part && call->part->has_leaving) {
@@ -161,6 +163,14 @@ search_call_read_key(void *arg, struct ft_text name, ft_read_fn *read, void *rea
     }
     search_call_unlock(call, taken);
     return ok && call->work.stop == FT_STOP_NONE;
+}
+
+static bool
+search_call_is_current(void *arg, struct ft_text key, uint32_t segment, uint32_t document)
+{
+    const struct search_call *call = arg;
+    return search_view_is_current(
+        &call->view, search_key_position(call->cmd->engine, key), segment, document);
 }
 
 /* Opens the graph under the home shard, which stays locked. */
@@ -265,9 +275,11 @@ take_view(struct search_call *call, uint64_t backlog_max, size_t stale_max)
     struct search_view *v = &call->view;
     search_view_open(v, call->cmd->engine, call->index, cmd_now(call->cmd), &call->work);
     v->ft.read_key = search_call_read_key;
+    v->ft.is_current = search_call_is_current;
     v->ft.find_members = search_call_find_members;
     v->ft.arg = call;
     v->ft.is_outdated = holds_shards(call) ? NULL : &call->keys_changed;
+    v->ft.has_renewed = holds_shards(call) ? NULL : &call->has_renewed;
     if (!search_view_take(v, backlog_max, stale_max)) {
         if (call->work.stop != FT_STOP_NONE)
             return v->outdated && come_again(call);

@@ -60,6 +60,7 @@ struct search_call {
     /* The command sets it when keys have changed under its view, and returns false. It then runs
      * again, and the third time with all shards locked. */
     bool keys_changed;
+    bool has_renewed; /* see struct ft_view */
     int64_t began_ns;
     struct ft_profile *profile; /* set by FT.PROFILE */
     struct fanout_part *part;   /* NULL unless a coordinator has asked for one, */

@@ -20,6 +20,7 @@ struct ft_source {
     /* Calls visit for each field whose time is not over. */
     void (*each_field)(void *arg, ft_field_fn *visit, void *visit_arg);
     void *arg;
+    bool may_be_newer; /* than the view of the query that reads it */
 };
 
 /* Compiles the locator's identifier for an index on JSON; the path lasts as long as the work.

@@ -4,10 +4,11 @@
 #include <stdio.h>
 
 #include "search/base/ft_value.h"
+#include "search/query/ft_long_tag.h"
 #include "search/query/ft_parser.h"
 #include "search/query/ft_probe.h"
 
-#define JOINED_TAG_MAX (4 * (size_t)FT_WORD_MAX) /* bytes; no later one reaches the term */
+#define JOINED_TAG_MAX (FT_DOCUMENT_TEXT_MAX + 1) /* bytes; no document has such a tag */
 
 /* Without a field the node matches nothing. */
 static bool
@@ -115,6 +116,8 @@ make_tag(
     size_t head = ft_term_begin(term, FT_TERM_TAG, field);
     (*node)->text = (struct ft_text){term + head, ft_term_of_tag(term, field, atom.text) - head};
     (*node)->form = atom.form;
+    if (atom.form == FT_EXACT && ft_long_tag_may_be_cut((*node)->text))
+        (*node)->uncut = atom.text;
     return ft_keep(p->work, &(*node)->text);
 }
 

@@ -5,6 +5,7 @@
 
 #include "lib/base/xassert.h"
 #include "lib/base/clock.h"
+#include "search/query/ft_long_tag.h"
 #include "search/query/ft_matches.h"
 #include "search/query/ft_probe.h"
 #include "search/query/ft_proximity.h"
@@ -149,7 +150,8 @@ run_alternative(struct ft_evaluation *e, const struct ft_node *node, uint32_t i,
     if (node->kind == FT_NODE_OR)
         return (filters ? ft_evaluate_filter : produce_into)(e, node->children[i], weight, set);
     const struct ft_term *term = &e->lookups[node->number].terms[i];
-    return (filters ? filter_by_term : produce_term)(e, term, weight, set);
+    return (filters ? filter_by_term : produce_term)(e, term, weight, set) &&
+        (node->kind != FT_NODE_TAG || !node->uncut.bytes || ft_long_tag_filter(e, node, set));
 }
 
 /* Fills the set with the union of what the alternatives produce, or leave over of `among`. */

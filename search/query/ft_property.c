@@ -109,3 +109,43 @@ ft_match_read_key(const struct ft_view *v, const struct ft_match *match, ft_read
     return ft_segment_key(&v->segments[match->segment], match->document, &key, w) &&
         (v->read_key(v->arg, key, read, arg) || ft_fail_owner(w)) && ft_step(w, 64);
 }
+
+/* An aggregation may check millions of rows, so the copies end with each check. */
+static bool
+end_check(struct ft_work *brief, bool is_current, struct ft_work *w)
+{
+    const bool ok = brief->stop ? ft_fail_as(w, brief) : ft_step(w, brief->steps);
+    ft_work_end(brief);
+    return ok && is_current;
+}
+
+bool
+ft_match_is_current(const struct ft_view *v, const struct ft_match *match,
+    const struct ft_source *source, struct ft_work *w)
+{
+    const struct ft_segment *s = &v->segments[match->segment];
+    struct ft_batch batch = {.schema = v->schema};
+    struct ft_text key;
+    struct ft_work brief;
+    if (!ft_segment_key(s, match->document, &key, w))
+        return false;
+    if (v->is_current && v->is_current(v->arg, key, match->segment, match->document))
+        return true;
+    ft_work_begin(&brief, w->report, w->arg);
+    const struct ft_document *now = ft_batch_add(&batch, key, 0, 0, source, &brief);
+    const bool is_current = now && now->verdict == FT_FITS &&
+        now->facts.fingerprint == ft_segment_facts(s, match->document).fingerprint;
+    return end_check(&brief, is_current, w);
+}
+
+bool
+ft_property_is_current(const struct ft_property *p, const struct ft_source *source,
+    bool all_matches, const struct ft_value *value, struct ft_work *w)
+{
+    struct ft_value now;
+    struct ft_work brief;
+    ft_work_begin(&brief, w->report, w->arg);
+    const bool is_current = ft_property_load(p, source, all_matches, &now, &brief) &&
+        ft_value_compare(&now, value) == 0;
+    return end_check(&brief, is_current, w);
+}

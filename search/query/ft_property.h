@@ -32,5 +32,11 @@ bool ft_property_load(const struct ft_property *p, const struct ft_source *sourc
 /* Calls `read` under the lock of the match's key, if that is still there. */
 bool ft_match_read_key(const struct ft_view *v, const struct ft_match *match, ft_read_fn *read,
     void *arg, struct ft_work *w);
+/* Has the key the indexed values with which it matched? Also false if the work has stopped. */
+bool ft_match_is_current(const struct ft_view *v, const struct ft_match *match,
+    const struct ft_source *source, struct ft_work *w);
+/* The same for a value that ft_property_load has read from the key before. */
+bool ft_property_is_current(const struct ft_property *p, const struct ft_source *source,
+    bool all_matches, const struct ft_value *value, struct ft_work *w);
 
 #endif

@@ -50,8 +50,9 @@ struct ft_node {
     uint32_t child_count;
     const struct ft_field *field; /* TAG, MISSING, RANGE, GEO, SHAPE, VECTOR */
     union {
-        struct {                 /* WORD, TAG */
-            struct ft_text text; /* folded, unless the tag is CASESENSITIVE */
+        struct {                  /* WORD, TAG */
+            struct ft_text text;  /* folded, unless the tag is CASESENSITIVE */
+            struct ft_text uncut; /* TAG, optional: as it is written (ft_long_tag.h) */
             enum ft_form form;
             unsigned edits; /* FT_FUZZY */
             bool verbatim;  /* no stems, sounds or synonyms */

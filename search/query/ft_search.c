@@ -132,8 +132,7 @@ make_hit(const struct collector *c, const struct ft_rank *row, struct ft_hit *hi
 {
     const struct ft_match *m = &row->match;
     struct ft_work *w = c->work;
-    *hit = (struct ft_hit){
-        .rank = *row, .segment = m->segment, .document = m->document, .score = m->score};
+    *hit = (struct ft_hit){.rank = *row, .score = m->score};
     if (!ft_segment_key(&c->view->segments[m->segment], m->document, &hit->key, w) ||
         !ft_keep(w, &hit->key) || !ft_step(w, 8))
         return false;

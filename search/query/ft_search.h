@@ -24,7 +24,6 @@ struct ft_rank {
 struct ft_hit {
     struct ft_rank rank;
     struct ft_text key;
-    uint32_t segment, document; /* its place in the view, for ft_segment_facts */
     double score;
     const double *distances; /* one for each that the query yields; NaN: this hit has none */
     struct ft_text sort_key; /* WITHSORTKEYS: "#number" or "$text"; absent: the reply has nil */

@@ -29,11 +29,17 @@ struct ft_view {
      * the exact distances of long vectors. */
     bool (*read_key)(void *arg, struct ft_text key, ft_read_fn *read, void *read_arg);
     void *arg;
+    /* Optional, inside read_key: true if the owner knows that the key still has this document's
+     * values. That spares their comparison, which takes several times as long as reading a row. */
+    bool (*is_current)(void *arg, struct ft_text key, uint32_t segment, uint32_t document);
     /* Asks a field's graph; false stops the work. NULL: the owner keeps no graphs. */
     bool (*find_members)(void *arg, struct ft_members *members);
     /* Set when the work stops because a key is no longer as the view has it. The owner then runs
      * the query on a new view. NULL: no key can change. */
     bool *is_outdated;
+    /* Set when an aggregation goes on although a row's key has changed (ft_renew.h). NULL: no key
+     * can change. */
+    bool *has_renewed;
     struct ft_shard *shard; /* ft_counts.h; NULL: the view has the whole index */
 };
 

@@ -160,6 +160,21 @@ search_changes_read(const struct shm_region *r, const struct shm_search_list_sh 
     return true;
 }
 
+bool
+search_changes_may_have(
+    const struct shm_region *r, const struct shm_search_list_sh *list, uint64_t position)
+{
+    struct shm_search_record_sh record;
+    if (search_changes_count(list) >= SEARCH_LIST_FULL)
+        return true;
+    for (uint64_t at = list->start; at < list->records.len; at += sizeof record + record.key_len) {
+        shm_blob_read(r, &list->records, at, (char *)&record, sizeof record);
+        if (record.position == position)
+            return true;
+    }
+    return false;
+}
+
 /* Copies the bytes from `start` on into a new blob. */
 static bool
 copy_rest(struct shm_tx *tx, unsigned shard, const struct shm_blob_sh *from, uint64_t start,

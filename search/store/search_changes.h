@@ -49,6 +49,9 @@ bool search_changes_note(
 /* Reads the record that begins at byte *at, and moves *at behind it. The key is the work's. */
 bool search_changes_read(const struct shm_region *r, const struct shm_search_list_sh *list,
     uint64_t *at, struct shm_search_record_sh *record, struct ft_text *key, struct ft_work *w);
+/* False: no unpublished record has this position. It does not search a full list. */
+bool search_changes_may_have(
+    const struct shm_region *r, const struct shm_search_list_sh *list, uint64_t position);
 /* Removes the changes that a view has taken. It needs the home shard too. */
 bool search_changes_remove(struct engine *e, struct shm_search_list_sh *list, unsigned shard,
     const struct search_seen *seen);

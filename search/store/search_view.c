@@ -65,6 +65,19 @@ search_view_is_behind(const struct search_view *v, unsigned shard)
     return list_of(v, shard)->noted != v->seen[shard].published + v->seen[shard].changes;
 }
 
+/* A changed key has a record until a publish marks its document dead, and that needs the key's
+ * shard. A retired segment gets no more marks. */
+bool
+search_view_is_current(
+    const struct search_view *v, uint64_t position, uint32_t segment, uint32_t document)
+{
+    const struct shm_region *r = v->engine->region;
+    return segment < v->stored_count &&
+        __atomic_load_n(&v->stored[segment]->retired, __ATOMIC_RELAXED) == 0 &&
+        ft_state_death(ft_segment_state(&v->segments[segment], document)) == 0 &&
+        !search_changes_may_have(r, list_of(v, shm_region_shard(r, position)), position);
+}
+
 /* ---- locks ---- */
 
 static bool

@@ -96,5 +96,9 @@ bool search_view_publish(struct search_view *v);
 /* May a key of the index in this shard have changed since the view was taken? The caller holds the
  * shard, and has made sure under that lock that the index is still there. */
 bool search_view_is_behind(const struct search_view *v, unsigned shard);
+/* Is this document of the view still that of its key, which has this position? False also if it
+ * cannot tell cheaply. The caller holds the key's shard, as above. */
+bool search_view_is_current(
+    const struct search_view *v, uint64_t position, uint32_t segment, uint32_t document);
 
 #endif

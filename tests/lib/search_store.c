@@ -194,7 +194,8 @@ static struct ft_source
 source_of(const struct store *s, struct key *key, struct json_doc *doc)
 {
     if (!s->schema->on_json)
-        return (struct ft_source){NULL, hash_field, hash_each_field, &key->words};
+        return (struct ft_source){
+            .field = hash_field, .each_field = hash_each_field, .arg = &key->words};
     json_doc_whole(doc, (const uint8_t *)key->tokens.data);
     return (struct ft_source){.json = doc};
 }

@@ -25,6 +25,22 @@ def case_is_folded(c):
     assert [tag.decode() for tag in play(c, "FT.TAGVALS i g")] == ["id", "weiß", "κοσμος"]
 
 
+def long_tags(c):
+    """The index has the first 4,096 bytes of a tag, or fewer if a character would be cut there."""
+    heads = ["x" * 4096, "y" * 4095, "z " * 9000 + "z"]
+    tags = [head + tail for head in heads for tail in ("", "ä", "äb", "ö")]
+    play(c, "FT.CREATE i SCHEMA g TAG g AS exact TAG CASESENSITIVE n NUMERIC",
+         "FT.CREATE j ON JSON SCHEMA $.g[*] AS g TAG")
+    for n, tag in enumerate(tags):
+        play(c, "HSET h%d n %d g 'one, %s '" % (n, n, tag),
+             """JSON.SET j%d $ '{"g": ["one", "%s"]}'""" % (n, tag))
+    for n, tag in enumerate(tags):
+        finds(c, "i", "@g:{%s}" % tag.upper(), "@exact:{%s}" % tag,
+              "@n:[%d %d] @g:{%s}" % (n, n, tag))
+        finds(c, "j", "@g:{%s}" % tag)
+        assert count(c, "i", "-@g:{%s}" % tag) == len(tags) - 1
+
+
 def unicode_words(c):
     play(c, "FT.CREATE i UNICODEWORDS SCHEMA t TEXT", "FT.CREATE plain SCHEMA t TEXT",
          "HSET k t '«rose» cat’s ten\u00a0miles cafe\u0301 up\\—down'", "DEBUG RELOAD")
@@ -127,8 +143,8 @@ def spelling(c):
 
 def main():
     with harness.Kvstash() as server:
-        for case in (case_is_folded, unicode_words, chinese, chinese_pieces, sounds, any_bytes,
-                     rarity, spelling):
+        for case in (case_is_folded, long_tags, unicode_words, chinese, chinese_pieces, sounds,
+                     any_bytes, rarity, spelling):
             with server.connect() as c:
                 harness.case(case, c)
                 play(c, "FLUSHALL")
