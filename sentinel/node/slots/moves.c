@@ -124,15 +124,14 @@ program_ended(void *arg, const char *why)
 {
     struct slot_move *m = arg;
     m->sentinel->node->moves->must_revoke |= why != NULL;
-    if (!has_attempt(m))
-        return; /* the reason is known, and the program would only repeat it */
+    if (!has_attempt(m) || m->status.state == MOVES_COMMITS)
+        return; /* the reason is known, or the pending etcd transaction decides */
     if (why)
         moves_set_error(&m->status, "%s", why);
     if (m->status.state == MOVES_ENDS)
         end_move(m, MOVES_DONE);
     else if (m->status.state < MOVES_COMMITS)
         try_again(m);
-    /* else the pending etcd transaction decides */
 }
 
 static void
@@ -186,16 +185,32 @@ assign_slots(struct sentinel *s, struct stored_map *r, void *arg)
     return NULL;
 }
 
+/* etcd may have committed the failed transaction, or may still do so. Only the map after a fencing
+ * shows who keeps the slots, so the move waits for that, however long it takes. */
+static void
+handover_fenced(struct sentinel *s, void *arg, const char *wrong)
+{
+    struct slot_move *m = arg;
+    const int first = slot_set_next(&m->status.slots, -1);
+    if (wrong)
+        map_edit_fence(s, handover_fenced, m);
+    else if (stored_map_is_owner(&s->node->map, first, node_own_group(s)))
+        end_move(m, MOVES_DONE);
+    else
+        try_again(m);
+}
+
 static void
 slots_assigned(struct sentinel *s, void *arg, const char *wrong)
 {
     struct slot_move *m = arg;
-    if (wrong && m->proposed) /* etcd may have committed it all the same */
-        moves_cleanup_require_fence(s->node->moves->cleanup);
     if (wrong) {
         moves_program_send_last(&m->program, m->proposed ? "" : "stop\n");
         moves_set_error(&m->status, "%s", wrong);
-        try_again(m);
+        if (m->proposed)
+            map_edit_fence(s, handover_fenced, m);
+        else
+            try_again(m);
         return;
     }
     moves_set_state(&m->status, MOVES_SENDS_MAP);
@@ -255,6 +270,7 @@ static void
 begin_commit(struct slot_move *m)
 {
     moves_set_state(&m->status, MOVES_COMMITS);
+    m->proposed = false;
     map_edit_guarded(m->sentinel, m->from, assign_slots, slots_assigned, m);
 }
 
@@ -343,10 +359,7 @@ start(struct slot_move *m, const struct stored_node *source)
 /* ---- beginning and ending moves -------------------------------------------------------------- */
 
 /* Records the slots as leftovers before the first key arrives, so that after a crash the next agent
- * knows which keys to delete (moves_cleanup.h).
- *
- * The program begins by deleting the last attempt's copy. So the same transaction ensures that etcd
- * has not given the slots to this group after all, and never will for that attempt. */
+ * knows which keys to delete (moves_cleanup.h). */
 static const char *
 record_leftovers(struct sentinel *s, struct stored_map *r, void *arg)
 {
@@ -360,17 +373,7 @@ record_leftovers(struct sentinel *s, struct stored_map *r, void *arg)
             return "the slots have another owner now";
         stored_map_add_leftover(r, own, (unsigned)slot);
     }
-    r->fence += m->proposed;
     return stored_map_find(r, s->id) ? NULL : "this node is no longer a member of the cluster";
-}
-
-/* Has etcd committed the last attempt's transaction, whose answer was lost? */
-static bool
-was_assigned(const struct slot_move *m)
-{
-    const struct sentinel *s = m->sentinel;
-    const int first = slot_set_next(&m->status.slots, -1);
-    return m->proposed && stored_map_is_owner(&s->node->map, first, node_own_group(s));
 }
 
 static void
@@ -379,11 +382,6 @@ leftovers_recorded(struct sentinel *s, void *arg, const char *wrong)
     struct slot_move *m = arg;
     const struct stored_node *source = stored_map_find(&s->node->map, m->status.source);
     m->notes = false;
-    if (was_assigned(m)) {
-        end_move(m, MOVES_DONE);
-        return;
-    }
-    m->proposed &= wrong != NULL;
     for (int slot = -1; !wrong && (slot = slot_set_next(&m->status.slots, slot)) >= 0;)
         imports_drop(s, slot); /* else copies of a broken move would stay */
     if (is_over(m) || (!wrong && source && start(m, source)))
@@ -571,8 +569,8 @@ find(const struct sentinel *s, const char *id, size_t len)
 static bool
 cancel(struct slot_move *m)
 {
-    if (m->status.state >= MOVES_COMMITS || m->proposed)
-        return false; /* it is already committing, or may have committed */
+    if (m->status.state >= MOVES_COMMITS)
+        return false; /* it is already committing */
     end_move(m, MOVES_CANCELED);
     moves_program_send_last(&m->program, "stop\n"); /* the program may be about to wait for input */
     moves_program_signal(&m->program, SIGTERM);

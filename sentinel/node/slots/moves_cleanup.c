@@ -23,7 +23,6 @@ struct moves_cleanup {
     struct sentinel *sentinel;
     int64_t looked_ms; /* time of the last check or deletion */
     bool asks;         /* a request to etcd is pending */
-    bool must_fence;   /* the next round must raise the fencing counter */
     int64_t fills;     /* the last client that copied slots, when the server was asked */
     /* These slots may be cleared while the client `since` is the last that sent FILL. */
     struct slot_set slots;
@@ -44,12 +43,6 @@ void
 moves_cleanup_close(struct moves_cleanup *w)
 {
     free(w);
-}
-
-void
-moves_cleanup_require_fence(struct moves_cleanup *w)
-{
-    w->must_fence = true;
 }
 
 /* ---- finding the slots to clear -------------------------------------------------------------- */
@@ -146,14 +139,6 @@ map_was_read(struct sentinel *s, void *arg, const char *wrong)
         w->version = own_server_update_map(s);
 }
 
-static void
-fenced(struct sentinel *s, void *arg, const char *wrong)
-{
-    struct moves_cleanup *w = arg;
-    w->must_fence |= wrong != NULL;
-    map_was_read(s, arg, wrong);
-}
-
 /* ---- 1. ask the server ----------------------------------------------------------------------- */
 
 /* The reply has the last client that copied slots, and the number of keys in foreign slots. */
@@ -165,12 +150,7 @@ take_last(void *arg, const struct resp_value *v)
         return;
     w->fills = v->child[0].integer;
     w->asks = true;
-    if (w->must_fence) {
-        w->must_fence = false; /* before the request, because it may be set again meanwhile */
-        map_edit_fence(w->sentinel, fenced, w);
-    } else {
-        map_edit_refresh(w->sentinel, map_was_read, w);
-    }
+    map_edit_refresh(w->sentinel, map_was_read, w);
 }
 
 void

@@ -10,9 +10,8 @@
  *     1. it asks its server which client was the last to copy slots to it
  *     2. it reads the newest cluster map. Transactions of an earlier agent fail, because this one
  *        has changed the map to register itself. So do those of another primary of the group,
- *        which compare the group's record. If etcd has not answered this agent's last attempt to
- *        take slots, that may still commit: the agent then raises the fencing counter instead of
- *        reading (map_edit_fence), and the late transaction fails
+ *        which compare the group's record. A move of this agent does not end while its transaction
+ *        may still commit
  *     3. once the server has that map, it clears the slots whose owner is up and has saved them
  *        (moves_saved.h, KVSTASH CLEAR); then it saves too
  *     4. the agent takes the slots off the list
@@ -34,7 +33,5 @@ struct moves_cleanup *moves_cleanup_open(struct sentinel *s);
 void moves_cleanup_close(struct moves_cleanup *w);
 /* Each turn. */
 void moves_cleanup_turn(struct moves_cleanup *w);
-/* etcd has not answered in time, and may still assign slots to this group. */
-void moves_cleanup_require_fence(struct moves_cleanup *w);
 
 #endif

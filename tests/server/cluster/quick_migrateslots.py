@@ -22,6 +22,7 @@ NONE = "ERR No migrations ongoing"
 NO_MOVE = "ERR Invalid migration ID or slot list"
 NO_LINE = "ERR Invalid slot migration status line"
 MEMBER = "is a member of a cluster"  # until then a new agent takes no slots
+RETRIES = 5  # RETRIES_MAX of moves.c
 NOBODY = "0123456789" * 4
 PROGRAMS = "kvstash", "kvstash-sentinel", "kvstash-cli"
 # These stand in for kvstash-cli once, and put the real program back.
@@ -37,8 +38,12 @@ echo "$answer" >"${0%/*}/heard"
 echo "kvstash-cli: something else" >&2
 exit 1
 """
-# This one runs the real program, but holds its word "ready" until the test removes a file.
+# This one fails so many times. Then it runs the real program, but holds its word "ready" until the
+# test removes a file.
 HELD = """#!/bin/sh
+echo >>"$0.tries"
+[ $(wc -l <"$0.tries") -le %d ] && exit 1
+rm "$0.tries"
 mv "$0.real" "$0"
 "$0" "$@" | while read line; do
     [ "$line" = ready ] && touch "$0.held"
@@ -301,7 +306,7 @@ def stopped(program, *nodes):
 
 
 @contextlib.contextmanager
-def held_handover(source, target, folder):
+def held_handover(source, target, folder, failures=0):
     """The block runs in a handover, and gets the function that lets the program go on. Whatever it
     does, the move must complete, with its key."""
     program, slot = folder + "/kvstash-cli", min(source.slots())
@@ -313,7 +318,7 @@ def held_handover(source, target, folder):
 
     key = next(str(n) for n in range(1 << 30) if cluster.slot_of(str(n)) == slot)
     harness.wait_for("the source serves", lambda: source.command("SET", key, "kept") == "OK")
-    play_program(folder, HELD)
+    play_program(folder, HELD % failures)
     move = target.command("CLUSTER", "MIGRATION", "IMPORT", slot, slot).decode()
     harness.wait_for("the handover", lambda: os.path.exists(program + ".held"))
     yield release
@@ -354,10 +359,11 @@ def nodes_join_in_the_handover(c, source, target, folder):
         release()
 
 
-def the_answer_is_lost(c, source, target, folder):
-    """etcd assigns the slot, but the agent has given up before it reads the answer. The next
-    attempt must not delete the keys."""
-    with held_handover(source, target, folder) as release, contextlib.ExitStack() as stack:
+def the_answer_is_lost(c, source, target, folder, failures):
+    """etcd assigns the slot, but the agent has given up before it reads the answer. No further
+    attempt may delete the keys, and the last one must not report a failure."""
+    with (held_handover(source, target, folder, failures) as release,
+          contextlib.ExitStack() as stack):
         with stopped("etcd", *(n for n in c.nodes if n is not target)):  # its own takes the request
             release()
             migrations(target)  # the agent has had a turn
@@ -369,7 +375,7 @@ def only_the_agent_of_the_source_resumes(source, target, folder):
     """A KEEP of the program could come first. The agent's own would then end the pause of the next
     handover, and the source would take writes that the target lacks."""
     program, slot = folder + "/kvstash-cli", min(source.slots())
-    play_program(folder, HELD)
+    play_program(folder, HELD % 0)
     move = target.command("CLUSTER", "MIGRATION", "IMPORT", slot, slot).decode()
     harness.wait_for("the handover", lambda: os.path.exists(program + ".held"))
 
@@ -420,7 +426,8 @@ def main():
             nodes_join_in_the_handover(c, one, two, folder)
             only_the_agent_of_the_source_resumes(one, two, folder)
             late(one, two, folder)
-            the_answer_is_lost(c, one, two, folder)
+            for failures in 0, RETRIES:
+                the_answer_is_lost(c, one, two, folder, failures)
 
 
 harness.run(main)
