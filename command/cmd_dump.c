@@ -8,7 +8,7 @@
  */
 #include "lib/base/keyslot.h"
 #include "lib/format/rdb_dragonfly.h"
-#include "replication/cluster/cluster.h"
+#include "replication/cluster/in_doubt.h"
 #include "runtime/value/type_append.h"
 #include "runtime/value/type_cold.h"
 #include "types/common/cmd_rows.h"
@@ -305,6 +305,8 @@ is_answered(struct restore *r)
     bool found = keyspace_write(c, 0, &r->ref);
     if (!key_may_arrive(departure_has(c->engine, r->ref.position)))
         cmd_error(c, "TRYAGAIN This key is being migrated to another node");
+    else if (!replay_is(c) && in_doubt_is_late_copy(c))
+        cmd_error(c, "TRYAGAIN This copy may be outdated: send the key on a new connection");
     else if (cluster_is_migrating(m, keyslot_of(cmd_arg(c, 1), cmd_arg_len(c, 1))) && key_is_outdated(found))
         resp_out_ok(c->out);
     else

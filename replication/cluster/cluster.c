@@ -35,6 +35,7 @@ start(struct control_sh *c)
     atomic_store(&cluster_shared(c)->now, 0);
     atomic_store(&cluster_shared(c)->fills, 0);
     atomic_store(&cluster_shared(c)->strays, 0);
+    atomic_store(&cluster_shared(c)->late_client, 0);
     memset(&cluster_shared(c)->fanout, 0, sizeof cluster_shared(c)->fanout);
 }
 
@@ -216,7 +217,7 @@ store_map(const struct shm_region *r, struct cluster_sh *s, const struct cluster
     struct cluster_map_sh *to = &s->map[(now + 1) % 2];
     if (!shm_back(r, to, sizeof *to))
         return false;
-    in_doubt_note_map(s, now ? &s->map[now % 2] : NULL, m);
+    in_doubt_note_map(r->shared, now ? &s->map[now % 2] : NULL, m);
     memcpy(to, m, cluster_map_bytes(m->nodes));
     memcpy(managed_shared(r->shared)->awaited.node, cluster_map_myself(m)->id, CLUSTER_ID);
     SHM_POINT();

@@ -38,6 +38,8 @@ struct cluster_sh {
      * the monotonic time at which the last doubt began */
     _Atomic uint64_t in_doubt[CLUSTER_SLOTS / CLUSTER_DOUBT_BITS];
     _Atomic int64_t in_doubt_ms;
+    /* C: the newest client when the source of an importing slot last got another primary */
+    _Atomic uint64_t late_client;
     _Atomic uint64_t flushes;       /* C: for KVSTASH FILL FLUSHES (handover.h) */
     _Atomic int64_t forms_until_ms; /* C: monotonic; until then `timeout` closes no client */
     struct {

@@ -3,8 +3,8 @@
  * A map is parsed from a text (cluster_text.h) and then only read. It refers to nodes by index, so
  * an index is valid in one map only.
  *
- * For a slot that migrates key by key, the owner's map names the target, and the target's map names
- * the source. The maps of other nodes do not show the migration.
+ * For a slot that migrates key by key, the maps of the owner and its replicas name the target, and
+ * the target's map names the source. The maps of other nodes do not show the migration.
  *
  * Process: any. Locks: none.
  */

@@ -209,7 +209,8 @@ route_while_down(const struct route *q)
     return writes(q) ? READS_ONLY : HERE;
 }
 
-/* Decides for a migrating or importing slot. HERE: the request is served as usual. */
+/* Decides for a migrating or importing slot. own: this node owns it, or serves the request as the
+ * owner's replica. HERE: the request is served as usual. */
 static enum verdict
 route_open_slot(struct route *q, bool own)
 {
@@ -282,13 +283,13 @@ route_request(struct route *q)
         return LEAVES;
     const bool channels = is_about_channels(q);
     const bool is_cursor = !channels && (q->cmd->row->flags & CMD_NOT_KEYS); /* CLUSTERSCAN */
-    if (m->other[q->slot] != CLUSTER_NOBODY && !is_cursor) {
-        enum verdict open = route_open_slot(q, own);
+    const bool follows = cluster_map_myself(m)->master == m->owner[q->slot];
+    const bool reads_here = follows && ((s->flags & SESSION_READONLY) || channels) && !writes(q);
+    if (m->other[q->slot] != CLUSTER_NOBODY && !is_cursor && (!follows || reads_here)) {
+        enum verdict open = route_open_slot(q, own || reads_here);
         if (open != MOVED)
             return open;
     }
-    bool reads_here = ((s->flags & SESSION_READONLY) || channels) &&
-        cluster_map_myself(m)->master == m->owner[q->slot] && !writes(q);
     if (own || reads_here || sends_strays(q, m))
         return HERE;
     if (cluster_has_failed(e, q->slot))
@@ -398,15 +399,20 @@ check_slot(const struct check_request *r)
 
 /* ---- under the command's locks --------------------------------------------------------------- */
 
+/* With IN_DOUBT_WAITS the command runs again. RESTORE-ASKING changes no key that the owner has
+ * (key_is_outdated). */
 static enum in_doubt_write
 judge_write(const struct route *q)
 {
     const struct cmd *c = q->cmd;
-    if (!q->open || !(q->flags & (CMD_WRITE | CMD_MAY_REPLICATE)))
+    if (!q->open || !(q->flags & (CMD_WRITE | CMD_MAY_REPLICATE)) || (c->row->flags & CMD_ASKING))
         return IN_DOUBT_RUNS;
-    if (c->row->flags & CMD_ASKING) /* it changes no key that the owner has (key_is_outdated) */
-        return in_doubt_is_late_copy(c) ? IN_DOUBT_FAILS : IN_DOUBT_RUNS;
-    return in_doubt_judge(c->engine, q->slot, q->departs);
+    const enum in_doubt_write write = in_doubt_judge(c->engine, q->slot, q->departs);
+    if (write == IN_DOUBT_WAITS) {
+        c->tx->want = SHM_WANT_LOCK;
+        c->engine->exec.wait = WAIT_SLOT_MOVE;
+    }
+    return write;
 }
 
 static bool
@@ -415,11 +421,8 @@ has_keys(struct cmd *c)
     struct route q = {.cmd = c, .flags = multi_flags(c->session, c->row), .locked = true};
     enum verdict v = route_request(&q);
     const enum in_doubt_write write = v == HERE ? judge_write(&q) : IN_DOUBT_RUNS;
-    if (write == IN_DOUBT_WAITS) {
-        c->tx->want = SHM_WANT_LOCK; /* the command runs again */
-        c->engine->exec.wait = WAIT_SLOT_MOVE;
+    if (write == IN_DOUBT_WAITS)
         return false;
-    }
     if (write == IN_DOUBT_FAILS)
         v = LEAVES;
     if (v == HERE)
@@ -440,6 +443,9 @@ refuses_call(struct cmd *c, int *slot)
         return "Script attempted to execute a command while the cluster is down";
     if (v != HERE)
         return "Script attempted to access a non local key in a cluster node";
+    /* The script may not have declared the key. After a MIGRATE of its own it cannot run again. */
+    if (!c->tx->final && judge_write(&q) != IN_DOUBT_RUNS)
+        return "Script attempted to write to a slot whose migration was interrupted";
     if (!slot || !q.first || *slot == (int)q.slot)
         return NULL;
     if (*slot != -1)

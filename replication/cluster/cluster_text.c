@@ -305,6 +305,21 @@ read_move(struct reader *r, struct piece p)
     return find_node(r, id, &r->map->other[slot]);
 }
 
+/* Reads the fields migrating=SLOT:ID in a replica's own address. */
+static bool
+read_primary_moves(const struct reader *r, struct piece address)
+{
+    while (address.len > 0) {
+        struct piece value = cut(&address, ',');
+        unsigned slot = 0;
+        if (!is(cut(&value, '='), "migrating") || value.len == 0) /* a host may have that name */
+            continue;
+        if (!read_slot(r, cut(&value, ':'), &slot) || !find_node(r, value, &r->map->other[slot]))
+            return false;
+    }
+    return true;
+}
+
 static bool
 read_range(struct reader *r, struct piece p)
 {
@@ -327,13 +342,16 @@ static bool
 read_relations(struct reader *r, struct piece id)
 {
     struct cluster_node_sh *n = &r->map->node[r->node];
-    struct piece master = id, word;
-    for (int i = 0; i < 3; i++) /* address, flags, primary */
+    struct piece master = id, address, word;
+    next_word(r, &address);
+    for (int i = 0; i < 2; i++) /* flags, primary */
         next_word(r, &master);
     if (!is(master, "-") && !find_node(r, master, &n->master))
         return false;
     if (n->master == r->node)
         return fail(r, "the node is a replica of itself");
+    if (r->node == r->map->myself && n->master != CLUSTER_NOBODY && !read_primary_moves(r, address))
+        return false;
     for (int i = 0; i < 4; i++) /* ping, pong, epoch, link */
         next_word(r, &word);
     while (next_word(r, &word))
@@ -415,10 +433,19 @@ put_slots(const struct cluster_map_sh *m, unsigned node, struct buf *text)
         else
             buf_printf(text, " %u-%u", range.from, range.to);
     }
-    for (unsigned slot = 0; node == m->myself && slot < CLUSTER_SLOTS; slot++)
+    const bool has_marks = node == m->myself && m->node[node].master == CLUSTER_NOBODY;
+    for (unsigned slot = 0; has_marks && slot < CLUSTER_SLOTS; slot++)
         if (m->other[slot] != CLUSTER_NOBODY)
             buf_printf(text, " [%u-%c-%s]", slot, m->owner[slot] == node ? '>' : '<',
                 m->node[m->other[slot]].id);
+}
+
+static void
+put_primary_moves(const struct cluster_map_sh *m, struct buf *text)
+{
+    for (unsigned slot = 0; slot < CLUSTER_SLOTS; slot++)
+        if (m->other[slot] != CLUSTER_NOBODY)
+            buf_printf(text, ",migrating=%u:%s", slot, m->node[m->other[slot]].id);
 }
 
 /* Appends all fields after the address. */
@@ -459,6 +486,8 @@ cluster_text_write(const struct cluster_map_sh *m, struct buf *text)
             buf_append_str(text, ",heir=yes");
         if (n->lacks_catalog)
             buf_append_str(text, ",catalog=no");
+        if (i == m->myself && n->master != CLUSTER_NOBODY)
+            put_primary_moves(m, text);
         put_rest(m, i, text);
         buf_append_str(text, "\n");
     }

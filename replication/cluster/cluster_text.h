@@ -8,7 +8,8 @@
  *
  * The fields are tls-port=N, shard-id=ID, copies=yes for a replica that has no data yet, and
  * heir=yes for a failed primary whose replica is about to take over. The node itself has catalog=no
- * until it has received the cluster's search indexes.
+ * until it has received the cluster's search indexes. If it is a replica, it has migrating=N:ID for
+ * each slot that its primary migrates.
  *
  * FLAGS are separated by commas, MASTER is an ID or -, LINK is connected or disconnected. SLOTS are
  * N or N-M. The node itself also has [N->-ID] for a migrating slot, and [N-<-ID] for an importing

@@ -65,8 +65,8 @@ must_unblock(struct engine *e, struct session *s, uint64_t position, char error[
         snprintf(error, WAITING_ERROR_MAX, "CLUSTERDOWN The cluster is down");
         return true;
     }
-    if (m->owner[slot] == m->myself || m->other[slot] != CLUSTER_NOBODY ||
-        (is_of_group(m, slot) && only_reads(s)))
+    if (m->owner[slot] == m->myself ||
+        (is_of_group(m, slot) ? only_reads(s) : m->other[slot] != CLUSTER_NOBODY))
         return false;
     cluster_unblock_redirect(e, s, position, error, WAITING_ERROR_MAX);
     return true;

@@ -5,6 +5,8 @@
  */
 #include "replication/cluster/in_doubt.h"
 
+#include <string.h>
+
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/topology/slot_rules.h"
@@ -64,14 +66,26 @@ is_same_term(const struct cluster_map_sh *old, const struct cluster_map_sh *new)
         cluster_map_myself(old)->epoch == cluster_map_myself(new)->epoch;
 }
 
+/* Has this node imported the slot from a primary whose place another node has now? */
+static bool
+has_new_source(const struct cluster_map_sh *old, const struct cluster_map_sh *new, unsigned slot)
+{
+    const unsigned was = old->owner[slot], is = new->owner[slot];
+    return was != CLUSTER_NOBODY && old->other[slot] == was && is != CLUSTER_NOBODY &&
+        is != new->myself &&strcmp(old->node[was].id, new->node[is].id) != 0;
+}
+
 void
 in_doubt_note_map(
-    struct cluster_sh *s, const struct cluster_map_sh *old, const struct cluster_map_sh *new)
+    struct control_sh *c, const struct cluster_map_sh *old, const struct cluster_map_sh *new)
 {
+    struct cluster_sh *s = cluster_shared(c);
     const bool is_new_term = !is_same_term(old, new);
     if (is_new_term)
         atomic_store(&s->in_doubt_ms, clock_ms());
     for (unsigned slot = 0; slot < CLUSTER_SLOTS; slot++) {
+        if (old && has_new_source(old, new, slot))
+            atomic_store(&s->late_client, atomic_load(&c->next_client));
         if (!cluster_is_migrating(new, slot))
             continue;
         if (is_new_term)
@@ -97,7 +111,9 @@ in_doubt_note_key(const struct engine *e, uint64_t position)
 bool
 in_doubt_is_late_copy(const struct cmd *c)
 {
-    return awaited_count(c->engine) > 0 && fd_has_hung_up(c->session->fd);
+    const uint64_t late_client = atomic_load(&cluster_shared(c->engine->control)->late_client);
+    return awaited_count(c->engine) > 0 &&
+        (c->session->id <= late_client || fd_has_hung_up(c->session->fd));
 }
 
 enum in_doubt_write

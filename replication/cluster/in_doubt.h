@@ -25,12 +25,13 @@ command_fn cmd_kvstash_in_doubt, cmd_kvstash_imported;
 
 /* Call this before `new` becomes the current map. old: the current one, or NULL. */
 void in_doubt_note_map(
-    struct cluster_sh *s, const struct cluster_map_sh *old, const struct cluster_map_sh *new);
+    struct control_sh *c, const struct cluster_map_sh *old, const struct cluster_map_sh *new);
 /* The target may have a copy of the key at this position. Call it before the key's departure
  * ends. */
 void in_doubt_note_key(const struct engine *e, uint64_t position);
 
-/* Must this RESTORE-ASKING fail? MIGRATE resets its connection when it gives up. The key may have
+/* Must this RESTORE-ASKING fail? MIGRATE resets its connection when it gives up. A source that
+ * hangs cannot do that, so its failover ends the copies of all older connections. The key may have
  * come on another connection since, and clients may have changed it. Needs the key's lock. */
 bool in_doubt_is_late_copy(const struct cmd *c);
 

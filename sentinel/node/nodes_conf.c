@@ -32,6 +32,19 @@ write_marks(const struct sentinel *s, const struct stored_map *r, const char *gr
     }
 }
 
+/* A replica redirects the readers of keys that have left its primary. */
+static void
+write_primary_marks(
+    const struct sentinel *s, const struct stored_map *r, const char *group, struct buf *to)
+{
+    for (unsigned i = 0; i < r->marked; i++) {
+        const struct stored_map_mark *m = &r->marks[i];
+        const struct stored_node *other = node_primary(s, m->other);
+        if (strcmp(m->group, group) == 0 && other && !m->imports)
+            buf_printf(to, ",migrating=%d:%s", m->slot, other->id);
+    }
+}
+
 static void
 write_node(const struct sentinel *s, const struct stored_map *r, const struct stored_node *n,
     struct buf *to)
@@ -44,6 +57,8 @@ write_node(const struct sentinel *s, const struct stored_map *r, const struct st
         buf_printf(to, ",tls-port=%d", n->tls_port);
     if (own && s->node->lacks_catalog)
         buf_append_str(to, ",catalog=no");
+    if (own && !is_primary)
+        write_primary_marks(s, r, n->group, to);
     buf_printf(to, ",shard-id=%s%s%s %s%s%s%s%s %s 0 0 %" PRIu64 " %s", n->group,
         n->copies ? ",copies=yes" : "", has_successor ? ",heir=yes" : "", own ? "myself," : "",
         is_primary ? "master" : "slave", has_successor || node_is_down(s, n, false) ? ",fail" : "",

@@ -34,6 +34,8 @@ struct own_server {
     int64_t tried_ms, looked_ms, refused_ms, stated_ms;
     uint64_t generation;           /* of the next map */
     uint64_t version, acked, sent; /* the newest; the server's; the one in flight */
+    int64_t acked_revision;        /* of the stored map in the server's, */
+    int64_t sent_revision;         /* and in the one in flight */
     char group[SENTINEL_ID + 1];   /* this node's shard in the newest map */
     struct buf text, next;         /* the server's map (empty: none); the one in flight */
     uint64_t status_digest;        /* node_status_digest when the newest map was made */
@@ -63,6 +65,12 @@ bool
 own_server_has_map(const struct sentinel *s, uint64_t version)
 {
     return s->node->own_server->acked >= version;
+}
+
+int64_t
+own_server_map_revision(const struct sentinel *s)
+{
+    return s->node->own_server->acked_revision;
 }
 
 /* A server that has taken no map over this connection yet may refuse this one. */
@@ -283,6 +291,7 @@ map_answered(void *arg, const struct resp_value *v)
     h->text = h->next;
     h->next = had;
     h->acked = h->sent;
+    h->acked_revision = h->sent_revision;
     nodes_conf_save_soon(s);
     if (h->acked < h->version)
         send_map(s);
@@ -316,8 +325,10 @@ send_map(struct sentinel *s)
         write_map(s, &h->next);
     } while (h->status_digest != node_status_digest(s));
     h->sent = h->version;
+    h->sent_revision = s->node->map.revision;
     if (buf_pending(&h->text) && strcmp(h->text.data, h->next.data) == 0) {
         h->acked = h->sent;
+        h->acked_revision = h->sent_revision;
         return;
     }
     h->busy = true;

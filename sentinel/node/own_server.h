@@ -24,6 +24,8 @@ uint64_t own_server_update_map(struct sentinel *s);
 uint64_t own_server_map_version(const struct sentinel *s);
 /* Does the server use this version, or a newer one? */
 bool own_server_has_map(const struct sentinel *s, uint64_t version);
+/* The revision of the stored map that the server has taken last; 0: none. */
+int64_t own_server_map_revision(const struct sentinel *s);
 /* Will the server use this version before it reads the agent's next command? It runs commands in
  * order, so the result of a task that is sent now arrives after the map. */
 bool own_server_map_is_sent(const struct sentinel *s, uint64_t version);

@@ -15,6 +15,7 @@
 
 #define KEPT_MS 60000        /* then an idle connection is closed */
 #define READ_MS 50           /* between two reads of the map, however many notices come */
+#define LAG_MS 1000          /* of the wait for a replica that takes no new map */
 #define UNREAD_MAX 10000u    /* messages that a node has not answered */
 #define MAP_BYTES_MAX 16384u /* the largest map that is sent: about 60 nodes */
 
@@ -24,6 +25,9 @@ struct peer_link {
     struct peer *peer; /* NULL: disconnected; answered_ms stays valid */
     int64_t used_ms;
     int64_t answered_ms; /* the last reply to PING; 0: none */
+    int64_t knows;       /* the last reply to KNOWS */
+    int64_t lags_ms;     /* since when a newer one is due; 0: it is not */
+    bool asks;           /* KNOWS is on its way */
 };
 
 /* ---- sending --------------------------------------------------------------------------------- */
@@ -35,6 +39,7 @@ link_lost(void *arg, const char *why)
     (void)why;
     peer_close(l->peer);
     l->peer = NULL;
+    l->asks = false;
 }
 
 static struct peer_link *
@@ -63,13 +68,19 @@ peer_links_get(struct sentinel *s, const struct stored_node *to)
     return link_to(s, to)->peer;
 }
 
+static bool
+is_reachable(const struct sentinel *s, const struct stored_node *to)
+{
+    return strcmp(to->id, s->id) != 0 && to->ip[0] && !node_is_down(s, to, true);
+}
+
 void
 peer_links_broadcast(struct sentinel *s, unsigned n, const char *const words[], const size_t len[])
 {
     const struct stored_map *r = &s->node->map;
     for (unsigned i = 0; i < r->count; i++) {
         const struct stored_node *to = &r->nodes[i];
-        if (strcmp(to->id, s->id) == 0 || !to->ip[0] || node_is_down(s, to, true))
+        if (!is_reachable(s, to))
             continue;
         struct peer_link *l = link_to(s, to);
         if (peer_pending(l->peer) < UNREAD_MAX)
@@ -100,6 +111,39 @@ peer_links_send_map(struct sentinel *s, const json_t *map, int64_t revision)
             (const size_t[]){8, 4, 6, (size_t)e, (size_t)r, n});
     free(text);
     peer_links_notify(s, revision);
+}
+
+/* ---- the replicas' maps ---------------------------------------------------------------------- */
+
+static void
+knows_answered(void *arg, const struct resp_value *v)
+{
+    struct peer_link *l = arg;
+    l->asks = false;
+    if (v->type != RESP_INT || v->integer == l->knows)
+        return;
+    l->knows = v->integer;
+    l->lags_ms = 0;
+}
+
+bool
+peer_links_await_replicas(struct sentinel *s, int64_t revision)
+{
+    const struct stored_map *r = &s->node->map;
+    bool waits = false;
+    for (const struct stored_node *to = r->nodes; to < r->nodes + r->count; to++) {
+        if (strcmp(to->group, node_own_group(s)) != 0 || !is_reachable(s, to))
+            continue;
+        struct peer_link *l = link_to(s, to);
+        if (l->knows >= revision)
+            continue;
+        if (!l->asks)
+            peer_ask(l->peer, knows_answered, l, "SENTINEL", "NODE", "KNOWS", NULL);
+        l->asks = true;
+        l->lags_ms = l->lags_ms ?: clock_ms();
+        waits |= clock_ms() - l->lags_ms < LAG_MS;
+    }
+    return waits;
 }
 
 /* ---- pings ----------------------------------------------------------------------------------- */

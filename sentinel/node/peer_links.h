@@ -31,6 +31,9 @@ struct peer *peer_links_get(struct sentinel *s, const struct stored_node *to);
 /* Sends a command to all other nodes that are up, and ignores their replies. */
 void peer_links_broadcast(
     struct sentinel *s, unsigned n, const char *const words[], const size_t len[]);
+/* Returns true while a replica of this node may use an older map than this revision: call it again.
+ * A replica that takes no new map is awaited for a second, and then no more until it takes one. */
+bool peer_links_await_replicas(struct sentinel *s, int64_t revision);
 /* For how long the node's agent has not answered a PING. It gets PINGs only while etcd is
  * silent. */
 int64_t peer_links_silent_ms(const struct sentinel *s, const char *id);

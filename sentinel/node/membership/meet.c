@@ -365,10 +365,8 @@ answer_close(struct client *c, const struct request *q)
 static void
 answer_knows(struct client *c, const struct request *q)
 {
-    struct sentinel *s = c->sentinel;
     (void)q;
-    resp_out_int(
-        &c->out, own_server_has_map(s, own_server_map_version(s)) ? s->node->map.revision : 0);
+    resp_out_int(&c->out, own_server_map_revision(c->sentinel));
 }
 
 static void

@@ -11,6 +11,7 @@
 #include "sentinel/node/own_server.h"
 #include "sentinel/node/map_edit.h"
 #include "sentinel/node/node_primaries.h"
+#include "sentinel/node/peer_links.h"
 
 #define KEYS 100          /* in one MIGRATE */
 #define MIGRATE_MS "2000" /* MIGRATE's time-out */
@@ -26,6 +27,7 @@ struct drain {
     int slot;
     char to[SENTINEL_ID + 1];
     uint64_t version; /* of the map that has the mark */
+    int64_t revision; /* the same in etcd */
     int64_t asked_ms; /* when a caller last polled */
     unsigned moved;   /* keys that were migrated */
     unsigned going;   /* keys in the pending MIGRATE */
@@ -167,6 +169,7 @@ marked(struct sentinel *s, void *arg, const char *wrong)
     struct drain *d = arg;
     d->step = AWAITS_MAP;
     d->version = own_server_map_version(s);
+    d->revision = s->node->map.revision;
     if (wrong)
         drain_end(d, FAILED, wrong);
 }
@@ -196,7 +199,8 @@ drain_slot(struct sentinel *s, int slot, const char *to, const char **why)
     /* SETSLOT STABLE may have removed the mark, and the target accepts no key without it. */
     if (d->step == IDLE || (d->step == AWAITS_MAP && !stored_map_migrates_to(&s->node->map, slot)))
         drain_begin(s, d, slot, to);
-    if (d->step == AWAITS_MAP && own_server_has_map(s, d->version)) {
+    if (d->step == AWAITS_MAP && own_server_has_map(s, d->version) &&
+        !peer_links_await_replicas(s, d->revision)) {
         d->step = MOVES;
         d->peer = node_connect(s, &s->node->server, s->settings.tls_server,
             &(struct peer_callbacks){.lost = drain_lost, .arg = d});

@@ -9,7 +9,7 @@
  * accepts them by its IMPORTING mark. A key on both nodes was being copied when a migration was
  * interrupted. This node has served it since, so its value replaces the target's.
  *
- *     1. mark the slot if necessary, and wait until this node's server has the mark
+ *     1. mark the slot if necessary, and wait until this shard's servers have the mark
  *     2. on a separate connection, send CLUSTER GETKEYSINSLOT and MIGRATE until no key is left
  *
  * Process: sentinel, as a cluster's node. Crash: the marks stay, and so do the keys, each at one

@@ -11,7 +11,7 @@
  *        old map redirects a client to it
  *
  *     SENTINEL NODE CLOSE slot     to the target's agent, which answers "slot keys"; -1: ask again
- *     SENTINEL NODE KNOWS          to the owner's agent: the revision of its server's cluster map
+ *     SENTINEL NODE KNOWS          to any agent: the revision of its server's cluster map
  *
  * Process: sentinel, as a cluster's node. Crash: the marks are either unchanged or removed.
  */

@@ -49,6 +49,7 @@ struct task {
     struct progress {
         int64_t handover_ms;    /* since when RESET waits for a failover; 0: it does not */
         int64_t counts_ms;      /* since when stray keys are counted for it; 0: they are not */
+        int64_t revision;       /* of the map with the mark of MIGRATING; 0: it is not set yet */
         bool awaits_save;       /* the slot's owner must save first (moves_saved.h) */
         const char *why_kept;   /* FORGET: why the node cannot go yet; NULL: it can */
         struct consent consent; /* of the primary that is to release the slot */

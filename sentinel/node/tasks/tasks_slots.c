@@ -16,6 +16,7 @@
 #include "sentinel/node/slots/moves.h"
 #include "sentinel/node/own_server.h"
 #include "sentinel/node/node_primaries.h"
+#include "sentinel/node/peer_links.h"
 #include "lib/topology/key_rules.h"
 #include "sentinel/node/slots/libraries.h"
 #include "sentinel/node/slots/stray_keys.h"
@@ -277,11 +278,22 @@ set_mark(struct sentinel *s, struct stored_map *r, void *arg)
     return NULL;
 }
 
+/* The tool moves keys as soon as it has the reply. A replica without the mark would report them as
+ * missing. */
+static void
+await_replicas(struct sentinel *s)
+{
+    struct task *t = s->node->task;
+    t->step = STEP_POLLS;
+    if (!peer_links_await_replicas(s, t->now.revision))
+        tasks_edited(s, NULL, NULL);
+}
+
 static void
 marked(struct sentinel *s, void *arg, const char *wrong)
 {
     char *const *words = arg;
-    const struct progress *now = &s->node->task->now;
+    struct progress *now = &s->node->task->now;
     const char *other = words[3] ? tasks_named_group(s, &s->node->map, words[3]) : NULL;
     struct slot_set slots = {{0}};
     int slot = atoi(words[1]);
@@ -295,7 +307,12 @@ marked(struct sentinel *s, void *arg, const char *wrong)
         release_keep(s, &slots);
     bool taken = other && now->offer != OFFER_NONE &&
         stored_map_is_owner(&s->node->map, slot, other); /* the target took the offer first */
-    edited(s, arg, taken ? NULL : wrong);
+    if (!wrong && strcmp(words[2], "MIGRATING") == 0) {
+        now->revision = s->node->map.revision;
+        await_replicas(s);
+    } else {
+        edited(s, arg, taken ? NULL : wrong);
+    }
 }
 
 /* The server appends EMPTY to MIGRATING if it has no key in the slot. */
@@ -486,6 +503,8 @@ tasks_set_slot(struct sentinel *s)
     bool moves = names_count(words) > 2;
     if (!moves || (strcmp(words[2], "STABLE") != 0 && !words[3]))
         tasks_fail(s, "ERR Invalid CLUSTER SETSLOT action or number of arguments");
+    else if (s->node->task->now.revision)
+        await_replicas(s);
     else if (awaits_save(s))
         s->node->task->step = STEP_POLLS;
     else if (strcmp(words[2], "NODE") == 0)

@@ -95,6 +95,10 @@ class Tour:
         twins, slot = self.twins, self.slot
         twins.mark(self.target, slot, "IMPORTING", self.source)
         self.stay("importing, not yet migrating")
+        self.state = "migrating, no key gone"
+        for waiter in [w for w in self.waiters if [b"READONLY"] in w.greeting]:
+            if self.redirects_readers(waiter.node):
+                self.end_wait(waiter)
         twins.mark(self.source, slot, "MIGRATING", self.target)
         self.stay("migrating, no key gone")
         keys = self.keys_at_source()
@@ -181,6 +185,7 @@ class Tour:
         visits = list(itertools.product(range(NODES), (False, True), (False, True)))
         self.rng.shuffle(visits)
         for node, readonly, asking in visits:
+            readonly &= not self.redirects_readers(node)
             is_primary = node == self.twins.primary(self.shard_of(node))
             may_serve = self.state_at(node) != "another's" and (is_primary or readonly)
             size = VISIT if may_serve else VISIT // 5
@@ -205,6 +210,11 @@ class Tour:
             return "importing"
         is_involved = shard == self.source or shard == self.target and self.state != "own"
         return self.state if is_involved else "another's"
+
+    def redirects_readers(self, node):
+        """A replica of the source does, while that of Redis reports moved keys as missing."""
+        is_replica = node != self.twins.primary(self.shard_of(node))
+        return is_replica and self.state_at(node).startswith("migrating")
 
     def omitted(self, node):
         """The commands that differ there, as docs/details/compatibility.md says."""
@@ -287,8 +297,9 @@ class Tour:
         near = self.twins.shards[self.source] + [self.twins.primary(self.source)] * 3
         for kinds in [cluster_waiters.KINDS, cluster_waiters.QUEUED] * WAITERS:
             node = self.rng.choice(near + self.twins.shards[self.target])
+            words = [b"READONLY"] * (not self.redirects_readers(node)) + [b"ASKING"]
             greeting = [[b"HELLO", self.rng.choice((b"2", b"3"))]] + [
-                [word] for word in (b"READONLY", b"ASKING") if self.rng.random() < 0.6]
+                [word] for word in words if self.rng.random() < 0.6]
             key = b"%bwaits:%d:" % (self.tag, next(self.waiter_numbers))
             waiter = cluster_waiters.Waiter(self.twins, node, self.rng.choice(kinds), key, greeting)
             for argv in waiter.needs:

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """test_in_sync_moves.py [CASE ...] - write-quorum in-sync, while a slot moves key by key: the
-copies that an interrupted MIGRATE leaves at the target undo no acknowledged write."""
+copies that an interrupted MIGRATE leaves at the target undo no acknowledged write, and readers of
+the source's replica miss no key."""
 import contextlib
 import itertools
 import os
@@ -184,6 +185,19 @@ def writes_wait_for_a_key_in_transit(move):
     move.source.start()
 
 
+def scripts_wait_for_undeclared_keys(move):
+    """The key has left when the script runs, so it fails instead of a deletion that is undone."""
+    script = "redis.call('INCR', ARGV[2]) return redis.call('DEL', ARGV[1])"
+    counter = slot_writers.tags(cluster.SLOTS - 1, cluster.SLOTS - 1, 1)[0]
+    with move.unanswered() as (_, link), move.source.connect(timeout=harness.WAIT_S) as c:
+        c.send("EVAL", script, 0, move.keys[0], counter)
+        assert not select.select([c.sock], [], [], EARLY_S)[0]
+        link.close()
+        assert "non local key" in c.read().text
+        assert c.command("GETDEL", counter) == b"1"
+    move.check_removals()
+
+
 def expect_refusal(move, link):
     since = len(move.source.read_log())
     link.close()
@@ -286,6 +300,43 @@ def a_deposed_source_sends_no_more(move):
     assert received < size
 
 
+def a_deposed_source_is_not_heard(move):
+    """Its machine hangs with a copy in the socket. The test sends that copy, when the successor has
+    completed the move."""
+    key = move.tag + "deleted"
+    copy = "RESTORE-ASKING", key, 0, move.source.command("DUMP", key)
+    with move.target.connect() as link:
+        assert link.command("SELECT", 0) == "OK"
+        move.source.kill_everything()
+        move.check_removals()
+        reply = link.command(*copy)
+    move.source.start()
+    assert move.target.command("EXISTS", key) == 0, reply
+
+
+def the_replica_redirects_readers(move):
+    moved, stays = move.keys[0], move.tag + "stays"
+    with move.replica.connect() as c:
+        assert c.command("READONLY") == move.migrate(60000, "KEYS", moved) == "OK"
+        assert c.command("LLEN", moved) == harness.Error("ASK %d %s" % (move.slot, move.target.at))
+        assert c.command("LLEN", stays) == 1
+        assert c.command("EXISTS", stays, moved).text.startswith("TRYAGAIN")
+        assert c.command("DEL", moved).text == "MOVED %d %s" % (move.slot, move.source.at)
+    assert b"[" not in move.replica.command("CLUSTER", "NODES")
+    move.check_removals()
+
+
+def the_mark_waits_for_the_replica(move):
+    """Or the replica could delete a key before it knows of the move. A silent one holds no move."""
+    order = "CLUSTER", "SETSLOT", move.slot, "MIGRATING", move.target.id()
+    assert move.source.ask("CLUSTER", "SETSLOT", move.slot, "STABLE") == "OK"
+    with without_agent(move.replica), move.source.connect(timeout=harness.WAIT_S) as c:
+        c.send(*order)
+        assert not select.select([c.sock], [], [], EARLY_S)[0]
+        assert c.read() == "OK"
+    move.check_removals()
+
+
 def only_keys_in_transit_move(move):
     """The target has more keys than one step of the scan."""
     with move.target.connect() as c:
@@ -326,7 +377,9 @@ def main():
         assert target.ask("CLUSTER", "ADDSLOTS", 0) == "OK"
         assert shard[0].ask("CLUSTER", "ADDSLOTSRANGE", 1, cluster.SLOTS - 1) == "OK"
         follow(shard[1], shard[0])
-        for case in (migrate_times_out, the_link_breaks, the_tool_is_disconnected,
+        for case in (the_replica_redirects_readers, the_mark_waits_for_the_replica,
+                     scripts_wait_for_undeclared_keys, a_deposed_source_is_not_heard,
+                     migrate_times_out, the_link_breaks, the_tool_is_disconnected,
                      the_worker_dies_and_the_next_try_fails, the_target_refuses_only_the_login,
                      the_tool_only_copies, the_primary_upgrades_in_place, the_primary_shuts_down,
                      both_nodes_restart, writes_fail_while_the_target_is_full,

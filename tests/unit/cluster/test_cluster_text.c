@@ -55,6 +55,21 @@ Test(cluster_text, there_and_back)
     buf_destroy(&text);
 }
 
+Test(cluster_text, a_replica_has_the_marks_of_its_primary)
+{
+    static const char replica[] = A " 1.2.3.4:1@2,migrating,tls-port=0,migrating=4:" C
+                                    " myself,slave " B " 0 0 1 connected\n";
+    struct buf text;
+    buf_init(&text);
+    buf_printf(&text, "%s" B " :1@2 master" REST " 0-9\n" C " :1@2 master" REST "%c", replica, 0);
+    read_text(buf_head(&text));
+    cr_assert(map.other[4] == 2 && map.other[0] == CLUSTER_NOBODY);
+    buf_clear(&text, SIZE_MAX);
+    cluster_text_write(&map, &text);
+    cr_assert(memcmp(buf_head(&text), replica, strlen(replica)) == 0);
+    buf_destroy(&text);
+}
+
 Test(cluster_text, a_line_for_clients)
 {
     struct buf text;
