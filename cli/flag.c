@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/title.h"
 #include "lib/base/usage_text.h"
 #include "lib/base/xassert.h"
 
@@ -63,6 +64,8 @@ set(const struct flag *f, void *options, const char *text, char *error)
         *(bool *)field = true;
         return true;
     case FLAG_TEXT:
+        if (strcmp(f->value, "password") == 0)
+            title_hide(text);
         *(const char **)field = text;
         return true;
     case FLAG_ONCE:

@@ -28,7 +28,7 @@ struct flag {
     char letter;         /* short name, or 0 */
     enum flag_kind kind;
     size_t field;        /* offset of the field in the options struct */
-    const char *value;   /* what the value is, for the reader; NULL with FLAG_ON */
+    const char *value;   /* what the value is, for the reader; NULL with FLAG_ON. ps does not show a "password" */
     const char *initial; /* the value if the flag is not given, as a user would write it; NULL: false, NULL or 0 */
     int64_t min, max;
     const char *help;    /* one sentence without a full stop */

@@ -399,6 +399,7 @@ main(int argc, char **argv)
         return argc <= first ? 2 : 0;
     }
     title_begin(argc, argv);
+    title_set("kv-sentinel", "kvstash-sentinel"); /* the arguments may have passwords */
     panic_log_watch("the sentinel", NULL);
     static struct sentinel state; /* lives as long as the process */
     struct sentinel *s = &state;

@@ -16,6 +16,7 @@
 #include "cli/link.h"
 #include "lib/base/build_id.h"
 #include "lib/base/panic/panic_log.h"
+#include "lib/base/title.h"
 #include "lib/base/version.h"
 
 #define TESTS_MAX 32u
@@ -257,6 +258,7 @@ main(int argc, char **argv)
 {
     static struct bench b;
     char error[FLAG_ERROR_MAX];
+    title_begin(argc, argv);
     panic_log_watch("kvstash-benchmark", panic_log_to_stderr);
     int operand = flag_parse(&bench_flags, &b.options, argc, argv, error);
     if (operand < 0)

@@ -17,6 +17,7 @@
 #include "cli/tools.h"
 #include "lib/base/build_id.h"
 #include "lib/base/panic/panic_log.h"
+#include "lib/base/title.h"
 #include "lib/base/version.h"
 
 #define READ_STEP 65536u
@@ -115,6 +116,7 @@ main(int argc, char **argv)
 {
     struct cli_options o = { 0 };
     char error[FLAG_ERROR_MAX];
+    title_begin(argc, argv);
     panic_log_watch("kvstash-cli", panic_log_to_stderr);
     int operand = flag_parse(&cli_flags, &o, argc, argv, error);
     if (operand >= 0 && o.stdin_argument && operand == argc) {

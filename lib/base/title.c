@@ -46,6 +46,13 @@ title_begin(int argc, char **argv)
 }
 
 void
+title_hide(const char *secret)
+{
+    if (room > 0 && secret >= words && secret < words + room)
+        memset(place + (secret - words), '*', strlen(secret));
+}
+
+void
 title_set(const char *name, const char *title)
 {
     prctl(PR_SET_NAME, name);

@@ -9,6 +9,9 @@
 /* Takes over the memory of the arguments and the environment. It copies both, so argv stays
  * valid. */
 void title_begin(int argc, char **argv);
+/* Overwrites a secret in the command line that ps shows. `secret` is the end of an argument, or all
+ * of it, and stays valid. Any other text, or NULL, has no effect. */
+void title_hide(const char *secret);
 /* name: of 15 letters at most, for top and ps -e. */
 void title_set(const char *name, const char *title);
 

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "lib/base/title.h"
 #include "lib/base/usage_text.h"
 #include "master/settings/directives.h"
 #include "runtime/config/param.h"
@@ -86,9 +87,21 @@ set_file(struct parse *p, const char *file)
     return true;
 }
 
+/* A directive such as --user may have passwords, and so may a whole line in one argument. */
+static void
+hide_secrets(const struct option_setting *s)
+{
+    if (s->param >= 0 && !(params[s->param].flags & PARAM_SECRET))
+        return;
+    title_hide(s->text);
+    for (int i = s->param < 0; i < s->count; i++)
+        title_hide(s->begin[i]);
+}
+
 static void
 add_setting(struct parse *p, struct option_setting s)
 {
+    hide_secrets(&s);
     p->o->settings[p->o->nsettings++] = s;
 }
 
