@@ -145,7 +145,7 @@ carried_rewritten(const struct options *o, struct control_sh *control, const str
             note_asked(&now.values, id);
     if (is_same_value(&now.values, &live, PARAM_REPLICAOF))
         replica_rewritten(control);
-    if (buf_pending(users) > 0 && now.users_len > 0)
+    if (users)
         carried_users_note(users, users_all_channels(&now));
 }
 

@@ -31,8 +31,8 @@ int carried_write(const struct settings *begun, const struct control_sh *control
 void carried_take(int fd, struct settings *s);
 /* Notes the settings that SIGHUP has read. */
 void carried_reloaded(const struct settings *now);
-/* CONFIG REWRITE has written the file, with these lines of users (perhaps none). The next program
- * must not take that for an edit, or it would undo the commands that follow. */
+/* CONFIG REWRITE has written the file, with these lines of users (NULL: it has left them alone).
+ * The next program must not take that for an edit, or it would undo the commands that follow. */
 void carried_rewritten(
     const struct options *o, struct control_sh *control, const struct buf *users);
 

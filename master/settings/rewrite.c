@@ -173,7 +173,7 @@ rewrite_replace(const char *path, const struct buf *text)
 
 int
 rewrite_file(
-    const struct options *o, const struct settings *asked, struct config_page_sh *page, const struct buf *users, bool all)
+    const struct options *o, const struct settings *asked, struct config_page_sh *page, struct buf *users, bool all)
 {
     char error[SETTINGS_ERROR_MAX] = "no memory", path[PATH_BYTES];
     const char *named = o->redis_conf ? o->redis_conf : o->file;
@@ -194,7 +194,8 @@ rewrite_file(
     workers_given = asked->source[PARAM_WORKERS] != SETTINGS_DEFAULT || /* or by CONFIG SET */
         config_value(&live, PARAM_WORKERS) != settings_number(asked, PARAM_WORKERS);
     offloads_cut = config_value(&live, PARAM_OFFLOAD_WORKERS) != settings_number(asked, PARAM_OFFLOAD_WORKERS);
-    if (!consistent || (!redis && !rewrite_users_are_plain(users, live.text[params[PARAM_REQUIREPASS].text]))) {
+    const char *requirepass = live.text[params[PARAM_REQUIREPASS].text];
+    if (!consistent || (!redis && !rewrite_users_are_plain(users, requirepass))) {
         free(old);
         return consistent ? EOPNOTSUPP : EAGAIN;
     }
@@ -215,7 +216,8 @@ rewrite_file(
         else if (users_repeated(&in_file)) {
             log_warning("the users cannot be written: some are defined in a file that %s includes: move them to the main file or to an aclfile", path);
             ok = false;
-        }
+        } else if (rewrite_users_drop_plain(&text, requirepass)) /* only now: no included file has that user */
+            rewrite_users_drop_plain(users, requirepass);
     }
     int result = ok ? rewrite_replace(path, &text) : EINVAL;
     buf_destroy(&text);

@@ -13,9 +13,10 @@
 #include "runtime/server/control.h"
 
 /* `asked`: what files and options said last; users: their lines, or nothing if they are as at the start; all: also parameters that are
- * as without a file get their lines. 0, or why not, as an errno: EMEDIUMTYPE for a file in YAML. */
+ * as without a file get their lines. 0, or why not, as an errno: EMEDIUMTYPE for a file in YAML. A line that the file does not need is
+ * removed from `users`. */
 int rewrite_file(
-    const struct options *o, const struct settings *asked, struct config_page_sh *page, const struct buf *users, bool all);
+    const struct options *o, const struct settings *asked, struct config_page_sh *page, struct buf *users, bool all);
 /* Puts the text in a file's place: aside, synced, renamed. 0, or an errno. */
 int rewrite_replace(const char *path, const struct buf *text);
 

@@ -13,27 +13,50 @@
 
 #define WORD "user "
 
-bool
-rewrite_users_are_plain(const struct buf *users, const char *requirepass)
+/* Returns false if no line of the text is that of this user. */
+static bool
+remove_line(struct buf *text, const struct acl_user *u)
 {
-    struct buf plain;
-    if (buf_pending(users) == 0)
-        return true;
-    struct acl_user *u = acl_start_plain();
-    buf_init(&plain);
-    if (u) {
-        acl_rules_require(u, requirepass, strlen(requirepass));
-        acl_text_line(&plain, u);
+    struct buf line = {0};
+    acl_text_line(&line, u);
+    buf_append_str(&line, "\n");
+    const size_t len = buf_pending(&line);
+    char *at = buf_head(text);
+    const char *end = at + buf_pending(text);
+    while ((size_t)(end - at) >= len && !buf_failed(&line) && memcmp(at, buf_head(&line), len) != 0)
+        at = (char *)(memchr(at, '\n', (size_t)(end - at)) ?: end - 1) + 1;
+    const bool is_found = !buf_failed(&line) && (size_t)(end - at) >= len;
+    if (is_found) {
+        memmove(at, at + len, (size_t)(end - at) - len);
+        buf_truncate(text, text->len - len);
     }
-    buf_append_str(&plain, "\n");
-    bool same = !buf_failed(&plain) && buf_pending(&plain) == buf_pending(users) &&
-        memcmp(buf_head(&plain), buf_head(users), buf_pending(users)) == 0;
+    buf_destroy(&line);
+    return is_found;
+}
+
+/* Later versions of Redis give every user the flag sanitize-payload, which has no effect here. */
+bool
+rewrite_users_drop_plain(struct buf *text, const char *requirepass)
+{
+    struct acl_user *u = buf_pending(text) > 0 ? acl_start_plain() : NULL;
+    if (!u)
+        return false;
+    acl_rules_require(u, requirepass, strlen(requirepass));
+    bool is_dropped = remove_line(text, u);
+    u->flags |= ACL_USER_SANITIZE;
+    is_dropped = is_dropped || remove_line(text, u);
     acl_user_free(u);
-    buf_destroy(&plain);
-    if (!same)
+    return is_dropped;
+}
+
+bool
+rewrite_users_are_plain(struct buf *users, const char *requirepass)
+{
+    rewrite_users_drop_plain(users, requirepass);
+    if (buf_pending(users) > 0)
         log_warning(
             "this configuration file format cannot store users: set aclfile and use ACL SAVE");
-    return same;
+    return buf_pending(users) == 0;
 }
 
 /* A word may have quotes in it, which mean something in a redis.conf. */
@@ -68,17 +91,24 @@ are_readable(const char *at, const char *end)
 }
 
 bool
+rewrite_users_are_readable(const struct buf *users)
+{
+    if (are_readable(buf_head(users), buf_head(users) + buf_pending(users)))
+        return true;
+    log_warning("a file cannot hold a user with an empty name, or with a selector in which a "
+                "pattern ends with ')': change that user");
+    return false;
+}
+
+bool
 rewrite_users(struct buf *text, const struct buf *users)
 {
     struct buf value;
     const char *at = buf_head(users), *end = at + buf_pending(users);
     if (buf_pending(users) < sizeof WORD)
         return true;
-    if (!are_readable(at, end)) {
-        log_warning("a configuration cannot hold a user with an empty name, or with a selector in "
-                    "which a pattern ends with ')': change that user");
+    if (!rewrite_users_are_readable(users))
         return false;
-    }
     buf_init(&value);
     end--; /* conf_edit_set_redis adds the last newline */
     for (at += strlen(WORD); at < end;) {

@@ -14,8 +14,13 @@
 
 #include "lib/base/buf.h"
 
-/* Does requirepass alone describe these users? */
-bool rewrite_users_are_plain(const struct buf *users, const char *requirepass);
+/* Removes the default user's line from users or from a redis.conf if requirepass says the same,
+ * because that line would override a later edit of requirepass. False: there is no such line. */
+bool rewrite_users_drop_plain(struct buf *text, const char *requirepass);
+/* Does requirepass alone describe these users? It drops that line too. */
+bool rewrite_users_are_plain(struct buf *users, const char *requirepass);
+/* Would a start read these users back, from a redis.conf or from an aclfile? */
+bool rewrite_users_are_readable(const struct buf *users);
 /* Replaces all `user` lines of a redis.conf with these users. */
 bool rewrite_users(struct buf *text, const struct buf *users);
 

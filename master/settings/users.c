@@ -253,6 +253,14 @@ users_begin(const struct settings *s, bool all_channels, char error[SETTINGS_ERR
 }
 
 bool
+users_override_requirepass(const struct settings *s)
+{
+    const char *password = settings_text(s, PARAM_REQUIREPASS);
+    return password[0] && default_user()->passwords.n > 0 &&
+        !acl_user_has_password(default_user(), password, strlen(password));
+}
+
+bool
 users_are_open(void)
 {
     return (default_user()->flags & (ACL_USER_NOPASS | ACL_USER_OFF)) == ACL_USER_NOPASS;

@@ -20,6 +20,8 @@
 bool users_begin(const struct settings *s, bool all_channels, char error[SETTINGS_ERROR_MAX]);
 /* Is everybody let in without a password? */
 bool users_are_open(void);
+/* Does the default user's line have passwords, but not that of requirepass? */
+bool users_override_requirepass(const struct settings *s);
 /* May new users use all channels? */
 bool users_all_channels(const struct settings *s);
 /* Where a user is defined a second time; NULL: none is. */

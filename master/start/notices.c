@@ -108,6 +108,10 @@ void
 notices_client_access(const struct settings *s, bool only_testing)
 {
     int64_t port = settings_number(s, settings_number(s, PARAM_PORT) ? PARAM_PORT : PARAM_TLS_PORT);
+    if (users_override_requirepass(s) && !settings_number(s, PARAM_ACL_REPLICATE))
+        log_warning("%s: requirepass has no effect on clients, because the line `user default` has "
+                    "another password: remove one of the two, or correct that line",
+            s->where[PARAM_REQUIREPASS]);
     if (!users_are_open() || port == 0 || !is_reachable(settings_text(s, PARAM_BIND)))
         return;
     if (settings_number(s, PARAM_PROTECTED_MODE) && only_testing)

@@ -17,7 +17,7 @@ void notices_status_page(const struct settings *s);
 /* Without a password, logs whether other machines can read the metrics. */
 void notices_metrics_access(const struct settings *s);
 /* Without a password, logs whether other machines can run commands. With `only_testing` it is
- * silent about the default, protected-mode. */
+ * silent about the default, protected-mode. Also warns if a user's line overrides requirepass. */
 void notices_client_access(const struct settings *s, bool only_testing);
 /* Logs the region's file, size and pages. `attached`: the start found it, and did not make it. */
 void notices_region(const struct shm_region *region, bool attached);

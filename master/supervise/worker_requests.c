@@ -18,6 +18,7 @@
 #include "master/settings/carried_users.h"
 #include "master/settings/rewrite.h"
 #include "master/settings/rewrite_password.h"
+#include "master/settings/rewrite_users.h"
 #include "master/settings/users.h"
 #include "runtime/server/master_request.h"
 #include "runtime/server/order.h"
@@ -71,10 +72,10 @@ is_newest(struct buf *text)
 
 static int
 rewrite_config(struct control_sh *control, const struct options *o, const struct settings *asked,
-    const struct buf *users, bool all)
+    struct buf *users, bool all)
 {
-    static const struct buf none;
-    const bool may_leave_out = buf_pending(users) > 0 &&
+    bool has_users = buf_pending(users) > 0;
+    const bool may_leave_out = has_users &&
         config_value(&control->config.live, PARAM_ACL_REPLICATE);
     /* The next start would find such a user twice. */
     int error = may_leave_out && asked->has_outside_users
@@ -82,18 +83,18 @@ rewrite_config(struct control_sh *control, const struct options *o, const struct
         : rewrite_file(o, asked, &control->config, users, all);
     if ((error == EOPNOTSUPP || error == EINVAL) && may_leave_out) {
         log_warning("CONFIG REWRITE leaves the replicated users out; back up kvstash.users");
-        users = &none;
-        error = rewrite_file(o, asked, &control->config, users, all);
+        has_users = false;
+        error = rewrite_file(o, asked, &control->config, &(struct buf){0}, all);
     }
     if (!error)
-        carried_rewritten(o, control, users);
+        carried_rewritten(o, control, has_users ? users : NULL);
     return error;
 }
 
 static int
 save_users(const char *path, const struct settings *asked, const struct buf *text)
 {
-    int error = rewrite_replace(path, text);
+    int error = rewrite_users_are_readable(text) ? rewrite_replace(path, text) : EINVAL;
     if (!error)
         carried_users_note(text, users_all_channels(asked));
     return error;

@@ -11,6 +11,7 @@ import sys
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 from replica_group import Member  # noqa: E402
+from successor import TOOK_OVER  # noqa: E402
 
 ALL = "~* &* +@all"
 OTHERS = "# for the shop\r\nuser defaults on >OLD ~a +get\r\n"
@@ -161,6 +162,51 @@ def a_reload_without_requirepass_keeps_the_users_password():
                 assert c.command("PING").text.startswith("NOAUTH")
 
 
+def an_edit_counts_after_a_rewrite():
+    """The last line is as Redis and 0.10.0 write it."""
+    for line in "", f"user default on sanitize-payload {hash_of('OLD')} {ALL}":
+        for more in (), (("ACL", "SETUSER", "shop", "on"),):
+            with started(None, "requirepass OLD", line) as (server, _):
+                assert change(server, "MID", *more) == "OK"
+                file = pathlib.Path(server.dir, "server.conf")
+                file.write_text(file.read_text().replace("requirepass MID", "requirepass NEW"))
+                assert valid_after_restart(server, "OLD", "MID", "NEW") == ["NEW"]
+                assert "requirepass has no effect" not in server.log()
+
+
+def an_upgrade_takes_the_missing_line_for_no_edit():
+    with started(None, "requirepass OLD", f"user default on >OLD {ALL}") as (server, _):
+        assert change(server, "NEW") == "OK"
+        assert server.command("ACL", "SETUSER", "default", "-keys") == "OK"
+        server.process.send_signal(signal.SIGUSR2)
+        server.expect_logged(TOOK_OVER)
+        assert server.command("KEYS", "*").text.startswith("NOPERM")
+
+
+def a_line_with_another_password_wins_aloud():
+    """Redis writes such a file after ACL SETUSER, so requirepass may be the revoked password."""
+    with started(None, "requirepass REVOKED", f"user default on >OLD {ALL}") as (server, _):
+        server.expect_logged("requirepass has no effect")
+        assert valid_after_restart(server, "OLD", "REVOKED") == ["OLD"]
+
+
+def a_line_that_cannot_be_removed_is_an_error():
+    with started(f"user default on >OLD {ALL}\n") as (server, file):
+        server.lines.remove("aclfile users.acl")
+        server.append(f"include {file}")
+        assert valid_after_restart(server, "OLD") == ["OLD"]
+        assert change(server, "NEW").text.startswith("ERR Rewriting config file")
+
+
+def acl_save_keeps_a_file_that_loads():
+    text = f"user default on >OLD {ALL}\n"
+    with started(text) as (server, file):
+        assert server.command("ACL", "SETUSER", "odd", "(~a) +get)") == "OK"
+        assert server.command("ACL", "SAVE") != "OK" and file.read_text() == text
+        assert server.command("ACL", "SETUSER", "odd", "clearselectors", "(~a[)] +get)") == "OK"
+        assert server.command("ACL", "SAVE") == "OK" and server.command("ACL", "LOAD") == "OK"
+
+
 def main():
     harness.case(it_stays_wherever_the_old_one_was)
     harness.case(a_rewrite_never_removes_it)
@@ -171,6 +217,11 @@ def main():
     harness.case(a_link_stays_one)
     harness.case(a_reload_without_requirepass_keeps_the_users_password)
     harness.case(a_reload_does_not_change_where_users_go)
+    harness.case(an_edit_counts_after_a_rewrite)
+    harness.case(an_upgrade_takes_the_missing_line_for_no_edit)
+    harness.case(a_line_with_another_password_wins_aloud)
+    harness.case(a_line_that_cannot_be_removed_is_an_error)
+    harness.case(acl_save_keeps_a_file_that_loads)
 
 
 harness.run(main)

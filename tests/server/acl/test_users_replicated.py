@@ -445,7 +445,7 @@ def a_rewritten_file_has_the_users():
         restart(server, "--config", "conf")
         must(server, "CONFIG", "REWRITE")
         lines = read(server, "conf").decode().splitlines()
-        assert {line.split()[1] for line in lines if line.startswith("user ")} == {"ann", "default"}
+        assert {line.split()[1] for line in lines if line.startswith("user ")} == {"ann"}
 
 
 def a_file_that_cannot_hold_the_users_is_rewritten():

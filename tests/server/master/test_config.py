@@ -136,7 +136,7 @@ def mistakes(directory):
         with open(path, "w") as f:
             f.write("port 1\nuser default %s\n%s" % (user, rest))  # as Redis 7 rewrites its files
         status, said = tested("--redis-conf", path)
-        assert status == (0 if good else 1) and ("user" in said) != good, said
+        assert status == (0 if good else 1) and ("user" in said) == (not good or bool(rest)), said  # or a warning
     for data, good in ((b"server: {\0};", False), (b"\xef\xbb\xbfserver: { port = 1; };\n", True)):  # a mark that editors write
         with open(path, "wb") as f:
             f.write(data)

@@ -377,10 +377,10 @@ def written_whole():
 
 
 def rewritten_password():
-    """Redis's line `user default`, which counts more than requirepass, goes with it."""
-    hashed = [hashlib.sha256(word).hexdigest() for word in (b"old", b"new")]
+    """Redis's line `user default`, which would override requirepass, goes."""
+    hashed = hashlib.sha256(b"old").hexdigest()
     text = "port %(port)d\nbind 127.0.0.1\ndir %(dir)s\nsave \"\"\nrequirepass old\n"
-    with File(text + "user default on #%s ~* &* +@all\n" % hashed[0], check=False) as server:
+    with File(text + "user default on #%s ~* &* +@all\n" % hashed, check=False) as server:
         with server.connect() as c:
             assert c.command("AUTH", "old") == "OK"
             assert c.command("CONFIG", "SET", "requirepass", "new") == "OK"
@@ -388,7 +388,7 @@ def rewritten_password():
         path = os.path.join(server.dir, "redis.conf")
         with open(path, encoding="utf-8") as f:
             written = f.read()
-        assert hashed[1] in written and hashed[0] not in written, written
+        assert "requirepass new\n" in written and "user default" not in written, written
         good(path)
 
 
