@@ -404,7 +404,8 @@ struct settings {
     bool resolve, announce_names, deny_scripts;
     char *page;        /* where the page and metrics are served, as listen_address_split takes it */
     bool page_tls;     /* over TLS */
-    bool open;         /* protected-mode no: they are shown to all machines without a password */
+    bool open;         /* protected-mode no: other machines need no password */
+    bool is_protected; /* protected-mode yes; neither is set without that line */
     char *etcd;        /* URLs of an external etcd */
     char *etcd_prefix; /* of its keys */
     char *etcd_user, *etcd_password; /* NULL: it has no users */
@@ -414,6 +415,8 @@ struct settings {
     bool is_member;         /* a server with `group` has started it, and writes its file */
     bool is_removed;        /* that server is not in its group's list of members */
     int64_t etcd_member_ms; /* an etcd member that is down for this long is replaced */
+
+    bool server_needs_login; /* the own server's default user has a password, or is off */
 };
 
 struct scripts;

@@ -38,6 +38,7 @@
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/keepalive.h"
 #include "sentinel/groups/lease.h"
+#include "sentinel/etcd/etcd_discovery.h"
 #include "sentinel/etcd/etcd_members.h"
 #include "sentinel/etcd/etcd_health.h"
 #include "sentinel/etcd/space.h"
@@ -366,6 +367,7 @@ serve(struct sentinel *s)
     scripts_open(s);
     announce(s);
     consensus_open(s);
+    s->clients->expects = etcd_discovery_knows;
     node_start(s);
     supervise_begin(s->settings.supervised);
     supervise_ready("Watches");

@@ -47,12 +47,12 @@ struct agent {
     struct buf text, next;
     size_t fixed;         /* a change in this many leading bytes of `text` needs a restart */
     uint64_t config_seen; /* generation of the parameters, plus 1 */
-    bool copies, removed; /* their values in `text` */
-    uint64_t files_seen;  /* the last order to reload the certificate files */
-    int64_t failed_ms;    /* when the file could not be written; 0: it could */
-    uint64_t away, task;  /* the last ORDER_AWAY, and the sentinel's task for it; 0: none */
-    int64_t away_ms;      /* when that order came */
-    int64_t answered_ms;  /* when the sentinel last answered that task */
+    bool copies, removed, needs_login; /* their values in `text` */
+    uint64_t files_seen;               /* the last order to reload the certificate files */
+    int64_t failed_ms;                 /* when the file could not be written; 0: it could */
+    uint64_t away, task; /* the last ORDER_AWAY, and the sentinel's task for it; 0: none */
+    int64_t away_ms;     /* when that order came */
+    int64_t answered_ms; /* when the sentinel last answered that task */
 };
 
 /* The sentinel's executable is in the same directory as the server's. */
@@ -93,12 +93,14 @@ update_conf(struct agent *a)
     uint64_t generation = atomic_load(&a->engine.control->config.generation) + 1;
     const struct control_sh *c = a->engine.control;
     bool copies = sentinel_conf_awaits_sync(&a->engine),
-         removed = sentinel_conf_is_removed(&a->engine);
+         removed = sentinel_conf_is_removed(&a->engine),
+         needs_login = sentinel_conf_needs_login(&a->engine);
     /* the last server of a group goes on without quorum-members: its sentinel stays as it is */
     bool is_last = !a->engine.cluster && !config_value(&c->config.live, PARAM_QUORUM_MEMBERS);
     size_t fixed;
     if (!votes_runs_sentinel(c) || is_last ||
-        (a->config_seen == generation && a->copies == copies && a->removed == removed) ||
+        (a->config_seen == generation && a->copies == copies && a->removed == removed &&
+            a->needs_login == needs_login) ||
         (a->failed_ms && clock_ms() - a->failed_ms < AGAIN_MS) ||
         !sentinel_conf_make(&a->engine, &a->next, &fixed))
         return;
@@ -113,6 +115,7 @@ update_conf(struct agent *a)
     a->config_seen = generation;
     a->copies = copies;
     a->removed = removed;
+    a->needs_login = needs_login;
     if (same)
         return;
     bool ends = !is_same(&a->next, fixed, &a->text, a->fixed);

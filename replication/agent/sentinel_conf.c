@@ -15,6 +15,7 @@
 #include "lib/base/log/log.h"
 #include "replication/replica/replica.h"
 #include "replication/replica/votes.h"
+#include "runtime/acl/acl_users.h"
 #include "runtime/acl/acl_watcher.h"
 #include "runtime/config/config.h"
 #include "runtime/server/control.h"
@@ -178,6 +179,21 @@ put_shared_password(struct conf_writer *f)
     char password[ACL_HASH_DIGITS + 1];
     acl_watcher_password(f->e, password);
     buf_printf(f->to, "fact shared-password \"%s\"\n", password);
+}
+
+bool
+sentinel_conf_needs_login(struct engine *e)
+{
+    return (acl_users_default(e) & (ACL_USER_NOPASS | ACL_USER_OFF)) != ACL_USER_NOPASS;
+}
+
+/* These count while the sentinel has no password (sentinel/front/protected_mode.h). */
+static void
+put_protection(struct conf_writer *f)
+{
+    buf_printf(f->to, "protected-mode %s\nfact needs-login %s\n",
+        config_yes(f->e, PARAM_PROTECTED_MODE) ? "yes" : "no",
+        sentinel_conf_needs_login(f->e) ? "yes" : "no");
 }
 
 /* CONFIG SET of these does not restart the sentinel, because that would also stop its etcd
@@ -357,9 +373,7 @@ put_group(struct conf_writer *f)
     put_members(f, group);
     put_passwords(f, group);
     put_capacity(f);
-    buf_printf(f->to, "protected-mode %s\nfact removed %s\n",
-        config_yes(f->e, PARAM_PROTECTED_MODE) ? "yes" : "no",
-        sentinel_conf_is_removed(f->e) ? "yes" : "no");
+    buf_printf(f->to, "fact removed %s\n", sentinel_conf_is_removed(f->e) ? "yes" : "no");
 }
 
 /* ---- the file -------------------------------------------------------------------------------- */
@@ -383,6 +397,7 @@ sentinel_conf_make(struct engine *e, struct buf *text, size_t *fixed)
     put_tls(&f);
     buf_printf(text, "loglevel %s\n", levels[config_number(e, PARAM_LOGLEVEL) % 4]);
     buf_printf(text, "fact audits %s\n", config_yes(e, PARAM_ACL_AUDIT) ? "yes" : "no");
+    put_protection(&f);
     put_shared_password(&f);
     if (e->cluster)
         put_node_settings(&f);

@@ -17,6 +17,8 @@
 bool sentinel_conf_make(struct engine *e, struct buf *text, size_t *fixed);
 /* Is this server a replica that has no data yet? */
 bool sentinel_conf_awaits_sync(const struct engine *e);
+/* Must this server's clients log in? */
+bool sentinel_conf_needs_login(struct engine *e);
 /* Has the group's primary given this server a list of members that does not name it? */
 bool sentinel_conf_is_removed(struct engine *e);
 /* Writes the file, and stores its name in `path`. False: see errno. */

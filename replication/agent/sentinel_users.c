@@ -34,7 +34,7 @@ is_one_word(const char *text, size_t len)
     return len > 0;
 }
 
-/* The sentinel has no protected mode, and a default user without a password would open it to all. */
+/* A default user without a password would open a sentinel that has one to all. */
 static void
 append_user(struct buf *text, const struct acl_line *line)
 {

@@ -172,6 +172,20 @@ etcd_discovery_add(struct sentinel *s, const char *id, const char *ip, int port)
     transport_set_address(s, id, ip, port);
 }
 
+bool
+etcd_discovery_knows(const struct sentinel *s, const char *ip)
+{
+    if (transport_knows_address(s, ip))
+        return true;
+    for (struct discovered *m = s->etcd->discovered; m; m = m->next) {
+        if (s->settings.resolve && clock_ms() - m->heard_ms < ETCD_DISCOVERY_QUIET_MS)
+            endpoint_renew(&m->at);
+        if (strcmp(m->at.ip, ip) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* Of two sentinels without an etcd cluster, is the other one to create it? */
 static bool
 creates_first(const struct discovered *m, const struct sentinel *s)

@@ -30,6 +30,8 @@ struct etcd_cluster;
 
 /* Records a sentinel that has announced itself on a data server. */
 void etcd_discovery_add(struct sentinel *s, const char *id, const char *ip, int port);
+/* Does a sentinel that a data server, etcd or the file has named have this address? */
+bool etcd_discovery_knows(const struct sentinel *s, const char *ip);
 /* Queries the sentinels; call it on each turn. True: a running sentinel may have an etcd cluster or
  * will create one, so this one must wait. */
 bool etcd_discovery_poll(struct sentinel *s);

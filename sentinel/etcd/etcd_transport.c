@@ -292,9 +292,9 @@ check_reachable(struct sentinel *s, struct transport_member *w, const struct end
     w->troubled = troubled;
 }
 
-/* Does this address belong to another sentinel? Without its relay etcd may lose its majority. */
-static bool
-expects(const struct sentinel *s, const char *ip)
+/* Without the relay of such a sentinel etcd may lose its majority. */
+bool
+transport_knows_address(const struct sentinel *s, const char *ip)
 {
     for (const struct other_sentinel *o = s->others; o; o = o->next)
         if (strcmp(o->at.ip, ip) == 0)
@@ -322,7 +322,6 @@ open_relays(struct sentinel *s)
     struct relay_self self = {.etcd_tls = all->etcd};
     snprintf(self.id, sizeof self.id, "%s", s->id);
     all->relays = relays_open(&self);
-    s->clients->expects = expects;
     return true;
 }
 

@@ -37,6 +37,8 @@ unsigned transport_count_unreachable(
     const struct sentinel *s, int64_t before_ms, int64_t most_ms, unsigned *others);
 /* Records the address that a sentinel has announced, if it runs a member. */
 void transport_set_address(struct sentinel *s, const char *id, const char *host, int port);
+/* Does a known sentinel, or one that runs a member, have this address? */
+bool transport_knows_address(const struct sentinel *s, const char *ip);
 /* Fills in up to `most` addresses where the sentinels of the other members may be; returns how
  * many. */
 unsigned transport_addresses(const struct sentinel *s, struct endpoint places[], unsigned most);

@@ -14,11 +14,13 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
+#include "lib/base/loopback.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"
 #include "sentinel/tls.h"
 #include "sentinel/front/audit.h"
 #include "sentinel/front/cmd.h"
+#include "sentinel/front/protected_mode.h"
 #include "sentinel/front/users.h"
 
 #define BULK_MAX (1 << 20)
@@ -134,7 +136,7 @@ run(struct client *c, const struct request *q)
     const struct command *row = find(c, q);
     c->sentinel->clients->requests++;
     c->used_ms = clock_ms();
-    if (!row || !check_access(c, row, q))
+    if (!row || !protected_mode_check(c, row) || !check_access(c, row, q))
         return;
     c->last = row;
     row->run(c, q);
@@ -276,6 +278,8 @@ set_addresses(struct client *c, int fd)
     socklen_t len = sizeof a;
     getpeername(fd, (struct sockaddr *)&a, &len);
     address_text(&a, c->peer);
+    c->is_stranger = c->known &&
+        protected_mode_is_stranger(c->sentinel, loopback_is((struct sockaddr *)&a));
     len = sizeof a;
     getsockname(fd, (struct sockaddr *)&a, &len);
     address_text(&a, c->local);
@@ -312,8 +316,7 @@ is_expected(const struct sentinel *s, int fd)
     struct sockaddr_storage a = {0};
     socklen_t len = sizeof a;
     char ip[INET6_ADDRSTRLEN];
-    return s->clients->expects &&
-        s->clients->count < (unsigned long)s->settings.max_clients + RESERVED &&
+    return s->clients->count < (unsigned long)s->settings.max_clients + RESERVED &&
         getpeername(fd, (struct sockaddr *)&a, &len) == 0 &&
         getnameinfo((struct sockaddr *)&a, len, ip, sizeof ip, NULL, 0, NI_NUMERICHOST) == 0 &&
         s->clients->expects(s, ip);

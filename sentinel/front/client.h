@@ -29,6 +29,7 @@ struct client {
     struct resp_out out;
     const struct acl_user *user; /* its ACL user */
     bool known;                  /* it has logged in, or needs no login */
+    bool is_stranger;            /* see protected_mode.h */
     char *name;                  /* NULL: none */
     char peer[ADDRESS_TEXT], local[ADDRESS_TEXT];
     int64_t since_ms, used_ms;
@@ -56,7 +57,8 @@ struct clients {
     struct listener *listeners;
     unsigned count;
     uint64_t last_id, accepted, requests, refused, bytes_in, bytes_out;
-    /* May this address connect although maxclients is reached? NULL: none may. */
+    /* Is this the address of another sentinel? That may connect although maxclients is reached,
+     * and passes protected mode. It is set before the loop runs. */
     bool (*expects)(const struct sentinel *s, const char *ip);
 };
 

@@ -16,6 +16,7 @@
 #include "sentinel/names.h"
 #include "sentinel/need.h"
 #include "sentinel/front/config_save.h"
+#include "sentinel/front/protected_mode.h"
 #include "sentinel/front/server_users.h"
 #include "sentinel/front/users.h"
 #include "sentinel/version.h"
@@ -77,12 +78,16 @@ cmd_shutdown(struct client *c, const struct request *q)
 static bool
 log_in(struct client *c, const char *name, const char *password)
 {
+    const bool knows_servers = protected_mode_admits(c, password);
     const struct acl_user *u = user_find(c->sentinel, name);
+    if (!u && knows_servers) /* a server logs in as its masteruser */
+        u = user_find(c->sentinel, "default");
     if (!u || !user_accepts_password(u, password))
         u = server_users_find(c->sentinel, name);
     if (u && user_accepts_password(u, password)) {
         c->user = u;
         c->known = true;
+        c->is_stranger &= !knows_servers && (u->flags & ACL_USER_NOPASS);
         audit_client(c, "login", NULL, "");
         return true;
     }
@@ -97,7 +102,8 @@ cmd_auth(struct client *c, const struct request *q)
 {
     if (q->argc > 3)
         resp_out_error(&c->out, "ERR syntax error");
-    else if (q->argc == 2 && (user_find(c->sentinel, "default")->flags & ACL_USER_NOPASS))
+    else if (q->argc == 2 && (user_find(c->sentinel, "default")->flags & ACL_USER_NOPASS) &&
+        !protected_mode_admits(c, q->argv[1]))
         resp_out_error(&c->out,
             "ERR AUTH <password> called without any password configured for the default user. Are "
             "you sure your configuration is correct?");

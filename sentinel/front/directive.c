@@ -352,6 +352,7 @@ take_protected(struct reading *r)
     bool is = true;
     bool good = yes_no(r, &is);
     r->s->settings.open = !is;
+    r->s->settings.is_protected = is;
     return good;
 }
 

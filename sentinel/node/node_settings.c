@@ -52,6 +52,8 @@ node_settings_set(struct sentinel *s, const char *name, const char *value)
         need_replace(&s->settings.shared_password, value);
     else if (strcmp(name, "audits") == 0 && answers)
         s->settings.audits = yes;
+    else if (strcmp(name, "needs-login") == 0 && answers)
+        s->settings.server_needs_login = yes;
     else if (strcmp(name, "listed") == 0)
         need_replace(&s->settings.listed, value);
     else if (n && strcmp(name, "host") == 0 && strlen(value) < sizeof n->self.host)
