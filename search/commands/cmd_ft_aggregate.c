@@ -11,6 +11,7 @@
  */
 #include "lib/base/clock.h"
 #include "lib/base/decimal.h"
+#include "runtime/exec/cmd_enter.h"
 #include "runtime/long/exec_threshold.h"
 #include "search/aggregate/ft_aggregate.h"
 #include "search/aggregate/ft_aggregate_parts.h"
@@ -181,6 +182,7 @@ reply_with_cursor(struct search_call *call, const struct ft_aggregate *a, const 
         resp_out_int(call->cmd->out, 0);
         return true;
     }
+    cmd_leave_read(call->cmd); /* a third try holds all shards, but a cursor needs a transaction */
     /* In a full region check_room admits only what the headroom can spare. */
     const enum shm_rank rank = shm_headroom_set_rank(SHM_RANK_BORROWER);
     const bool ok = write_rest(call, t, first, &rows) && check_room(call, rows.len) &&

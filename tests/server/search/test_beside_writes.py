@@ -56,10 +56,20 @@ def check(c, count):
     assert all(int(row[b"next"]) == int(row[b"turn"]) + 1 for row in rows), rows
 
 
-def beside_a_writer(reader, writer, count, rounds):
+def store_cursor(c, _):
+    cursor = ask(c, "FT.AGGREGATE i * LOAD * WITHCURSOR COUNT 10")[1]
+    assert ask(c, "FT.CURSOR DEL i", cursor) == "OK"
+
+
+def flood(c, count, turn):
+    """Changes a row during nearly every try of a query."""
+    c.pipeline([["HSET", "d:%d" % (n % count), "turn", n + turn] for n in range(20000)])
+
+
+def beside_a_writer(reader, writer, count, rounds, change=write, query=check):
     def keep_writing():
         for turn in range(1, sys.maxsize):
-            write(writer, count, turn)
+            change(writer, count, turn)
             if done.is_set():
                 return
 
@@ -69,7 +79,7 @@ def beside_a_writer(reader, writer, count, rounds):
     thread.start()
     try:
         for _ in range(rounds):
-            check(reader, count)
+            query(reader, count)
     finally:
         done.set()
         thread.join()
@@ -80,6 +90,7 @@ def main():
         reader, writer = server.connect_all()
         play(reader, "FT.CREATE i PREFIX 1 d: SCHEMA owner TAG title TEXT turn NUMERIC "
              "v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2")
+        beside_a_writer(reader, writer, 200, 1000, flood, store_cursor)  # third tries
         beside_a_writer(reader, writer, 400, 50)  # short queries, which run again
         beside_a_writer(reader, writer, 10000, 3)  # long ones, which renew single rows
 
