@@ -8,7 +8,7 @@
 #ifndef KVSTASH_CLI_MOVE_SERIES_H
 #define KVSTASH_CLI_MOVE_SERIES_H
 
-#include "cli/move/key_set.h"
+#include "cli/transfer/key_set.h"
 #include "cli/move/move_side.h"
 
 /* Is the series the source or the destination of a rule? For a cluster. *has_rule is also true if the

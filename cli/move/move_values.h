@@ -6,7 +6,7 @@
 #ifndef KVSTASH_CLI_MOVE_VALUES_H
 #define KVSTASH_CLI_MOVE_VALUES_H
 
-#include "cli/move/key_set.h"
+#include "cli/transfer/key_set.h"
 #include "cli/move/move_side.h"
 #include "cli/transfer/field_times.h"
 

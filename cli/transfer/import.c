@@ -17,6 +17,7 @@
 #include "lib/base/decimal.h"
 #include "cli/transfer/command_filter.h"
 #include "cli/transfer/import_pipe.h"
+#include "cli/transfer/key_set.h"
 #include "cli/interrupt.h"
 #include "cli/plain.h"
 #include "cli/transfer/source.h"
@@ -25,6 +26,8 @@
 #include "lib/format/rdb_module.h"
 
 enum { EXIT_USAGE = 2 };
+
+#define EXPIRED_MAX 500000u /* names, of some 100 bytes each; with more, any key counts as one of them */
 
 struct import {
     bool is_marked; /* by what the file has had so far, a restore is unfinished */
@@ -39,7 +42,8 @@ struct import {
     struct command_filter commands;
     struct progress progress;
     uint64_t resume_at, filtered, unreadable;
-    uint64_t late; /* commands of a log that give a key a time which has passed */
+    struct key_set expired; /* keys to which the file has given a time that has passed */
+    uint64_t late;          /* later commands of a log for these keys */
     uint64_t split_rules; /* of time series, whose two keys are in different slots */
     int64_t begun_ns;
 };
@@ -55,6 +59,24 @@ is_late(const struct item *item)
     for (int i = 3; i + 1 < item->argc && at == 0 && item_word_is(&item->argv[0], "SET"); i++)
         at = item_word_is(&item->argv[i], "PXAT") ? i + 1 : 0;
     return at > 0 && decimal_read(item->argv[at].data, item->argv[at].len, &ms) && ms <= clock_wall_ms();
+}
+
+static void
+note_expired(struct import *m, uint64_t db, struct resp_arg name)
+{
+    if (key_set_count(&m->expired) < EXPIRED_MAX)
+        key_set_add(&m->expired, db, name);
+    else
+        m->expired.has_failed = true;
+}
+
+/* The server has deleted such a key at once, but the log's writer still had it. */
+static bool
+needs_expired_key(const struct import *m, const struct item *item)
+{
+    const bool replaces = item_word_is(&item->argv[0], "SET") && !item_word_is(&item->argv[item->argc - 1], "KEEPTTL");
+    return item->argc > 1 && !replaces && !item_word_is(&item->argv[0], "DEL") && !item_word_is(&item->argv[0], "UNLINK") &&
+        (m->expired.has_failed || key_set_has(&m->expired, item->db, item->argv[1]));
 }
 
 bool
@@ -123,9 +145,13 @@ take(struct import *m, struct item *item, const char **why)
     if (filter_cuts(&m->filter, item))
         return import_pipe_reject(&m->pipe, item, FILTER_CUTS);
     m->split_rules += m->o->cluster && import_splits_rule(item);
+    if (item->kind == ITEM_KEY && item->expires_ms >= 0 && item->expires_ms <= clock_wall_ms() && !m->o->keeps_expired)
+        note_expired(m, item->db, item->key);
     if (item->kind != ITEM_COMMAND)
         return import_pipe_put(&m->pipe, item);
-    m->late += is_late(item);
+    m->late += needs_expired_key(m, item);
+    if (is_late(item))
+        note_expired(m, item->db, item->argv[1]);
     return take_command(m, item, why);
 }
 
@@ -160,13 +186,6 @@ tell_number(uint64_t number, const char *what)
         plain_printf(stderr, "  %" PRIu64 " %s\n", number, what);
 }
 
-/* A later command of a log may have extended each of these, also those of the keys in its base. */
-static uint64_t
-passed_times(const struct import *m)
-{
-    return m->late + (m->pipe.counts.commands > 0 ? m->pipe.counts.expired : 0);
-}
-
 static void
 tell(const struct import *m)
 {
@@ -186,8 +205,8 @@ tell(const struct import *m)
     tell_number(c->expired, "left out: already expired");
     tell_number(m->filtered, "left out: excluded by a filter");
     tell_number(c->doubtful, "were sent by an earlier run but not acknowledged: the keys exist, and commands were applied once or twice");
-    tell_number(passed_times(m), "expiry times have passed: those keys expired at once, even if a later command extended the time. To keep "
-                                 "them, load the file into a server and import from there");
+    tell_number(m->late, "commands came after their key's expiry time had passed, so such keys may be missing or wrong. To keep them, load "
+                         "the file into a server and import from there");
     tell_number(m->split_rules, "compaction rules join time series in different slots, and end when these are on different nodes: give both "
                                 "keys one hash tag with RENAME on the source server, and import again");
     if (m->pipe.timeless > 0)
@@ -210,7 +229,7 @@ end(struct import *m, const char *why)
                      ? "commands after the refused one may have been run already: empty the server and start again"
                      : "run `kvstash-cli import --resume` with the same file and filters to continue");
     tell(m);
-    bool complete = why == NULL && m->pipe.counts.rejected + m->pipe.timeless + m->split_rules + passed_times(m) == 0 && m->source->warning[0] == '\0';
+    bool complete = why == NULL && m->pipe.counts.rejected + m->pipe.timeless + m->split_rules + m->late == 0 && m->source->warning[0] == '\0';
     return complete ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
@@ -252,6 +271,7 @@ import(struct import *m)
     }
     import_pipe_end(&m->pipe);
     command_filter_close(&m->commands);
+    key_set_clear(&m->expired);
     import_state_close(&m->state, finished);
     return status;
 }

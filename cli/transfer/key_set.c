@@ -1,5 +1,5 @@
 /* key_set.c - see key_set.h. */
-#include "cli/move/key_set.h"
+#include "cli/transfer/key_set.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -347,11 +347,13 @@ def passed_times(server, top):
     path = os.path.join(top, "times.aof")
     write_log(path, [["SET", "a", "1", "PXAT", "1600000000000"], ["PERSIST", "a"], ["SET", "b", "1", "PXAT", "4102444800000"]])
     fresh(server)
-    assert "1 expiry times have passed" in run(server, "import", path, status=1)
+    assert "1 commands came after" in run(server, "import", path, status=1)
     assert server.command("KEYS", "*") == [b"b"]
     with open(path, "wb") as f:  # the base has the key, with the time 1 ms and no checksum
         f.write(b"REDIS0009\xfc\1" + bytes(7) + b"\0\1a\1x\xff" + bytes(8) + harness.encode("PERSIST", "a"))
-    assert "1 expiry times have passed" in run(server, "import", path, status=1)
+    assert "1 commands came after" in run(server, "import", path, status=1)
+    write_log(path, [["SET", "a", "1", "PXAT", "1"], ["SET", "a", "2", "PXAT", "2"], ["DEL", "a"], ["INCR", "b"]])
+    assert "came after" not in run(server, "import", path)
 
 
 def cluster(top):
