@@ -201,12 +201,12 @@ from_log(struct boot_choice *c, const struct boot_facts *f, const char *why)
     }
 }
 
-/* Has another program, such as Redis with appendonly yes, written the log after the snapshot? Such a log tells no position, and a copy
- * may have changed the files' times. So the operator must choose. */
+/* May another program, such as Redis with appendonly yes, have written the log after the snapshot? Its files tell no position, and a
+ * copy changes their times. So the operator must choose. */
 static bool
-is_later_foreign_log(const struct survey_file *log, const struct survey_file *rdb)
+may_be_later_foreign_log(const struct survey_file *log, const struct survey_file *rdb)
 {
-    return log->there && !log->why[0] && (!log->ours || log->continued) && rdb->there && log->written_ns > rdb->written_ns;
+    return log->there && !log->why[0] && (!log->ours || log->continued) && rdb->there && (!rdb->ours || log->written_ns > rdb->written_ns);
 }
 
 static void
@@ -223,8 +223,8 @@ from_snapshot(struct boot_choice *c, const struct boot_facts *f, const char *why
     const struct survey_file *log = s->log.there ? &s->log : &s->log_old;
     if (s->rdb.why[0])
         say(c, BOOT_REFUSE, "%s", s->rdb.why);
-    else if (f->allows_log && is_later_foreign_log(log, &s->rdb))
-        say(c, BOOT_REFUSE, "another program wrote the append-only file %s after the snapshot %s, which may lack its last writes; to load the "
+    else if (f->default_log && may_be_later_foreign_log(log, &s->rdb))
+        say(c, BOOT_REFUSE, "another program wrote the append-only file %s, which may be newer than the snapshot %s; to load the "
             "append-only file, set appendonly yes; to load the snapshot, move the append-only file away", log->path, s->rdb.path);
     else if (s->rdb.there)
         load(c, LOADING_RDB, &s->rdb, why);

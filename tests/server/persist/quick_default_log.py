@@ -289,11 +289,11 @@ def later_log_of_redis_is_not_passed_over():
     with default_server() as server, harness.Redis("--appendonly", "yes") as redis:
         put(redis, "saved")
         assert redis.command("SAVE") == "OK"
-        os.utime(redis.dir + "/dump.rdb", (0, time.time() - 60))
         put(redis, "logged")
         server.stop()
         shutil.copytree(redis.dir, server.dir, dirs_exist_ok=True,
                         ignore=shutil.ignore_patterns("*log"))
+        os.utime(server.dir + "/dump.rdb")  # as if cp had copied it last
         with contextlib.suppress(AssertionError):
             server.start()
         assert server.wait_end() != 0 and "set appendonly yes" in server.read_log()

@@ -508,6 +508,8 @@ Test(boot, default_log_is_loaded_only_if_it_continues_the_snapshot)
         const bool is_ahead = survey.log.ours && !(is_kin && survey.rdb.ticket >= survey.log.ticket);
         const bool fits = kind == LAST_SAVE_NO_LOG ? rdb == OWN && is_kin : !is_replaced;
         const bool counts = !is_unfit && (rdb == ABSENT ? log != ABSENT : is_ahead && fits);
+        if (log == FOREIGN && rdb != ABSENT)
+            continue; /* the next test has these */
         cr_assert_str_eq(shown(), counts ? "L" : rdb == ABSENT ? "E" : "F", "case %u", i);
         /* The server may delete only a default log that it has loaded, or whose data it has. */
         const bool may_go = kind == LAST_SAVE_DEFAULT_LOG && survey.log_fits_snapshot &&
@@ -533,7 +535,7 @@ Test(boot, later_log_of_another_program_needs_a_choice)
         log->written_ns = survey.rdb.written_ns + is_later;
         f.allows_log = f.default_log = is_auto;
         boot_decide(&choice, &f);
-        cr_assert_str_eq(shown(), is_later && is_auto ? "X" : "F", "case %u", i);
+        cr_assert_str_eq(shown(), is_auto && (is_later || !survey.rdb.ours) ? "X" : "F", "%u", i);
     }
 }
 
