@@ -109,8 +109,9 @@ reply_shown(struct cmd *c, const struct shown *s)
         else
             resp_out_bulk_str(c->out, name_at(i));
         config_get(live, (int)(i / 2), &v);
-        if (i / 2 == PARAM_APPENDONLY) /* tools know only yes and no */
-            v.number = config_wants_log(live);
+        /* Tools know only yes and no, and one that reads yes for auto would never set it. */
+        if (i / 2 == PARAM_APPENDONLY)
+            v.number = config_requires_log(live);
         param_format(&params[i / 2], &v, text);
         resp_out_bulk(c->out, text, (params[i / 2].flags & PARAM_BINARY) ? (size_t)v.number : strlen(text));
     }

@@ -32,7 +32,6 @@ def restarted(server):
 
 def crash_keeps_all_writes():
     with default_server() as server:
-        assert server.command("CONFIG", "GET", "appendonly") == [b"appendonly", b"yes"]
         for turn, saves in enumerate([False, False, True, False]):
             put(server, "saved")
             assert not saves or server.command("SAVE") == "OK"
@@ -202,7 +201,6 @@ def switched_off_log_stays_until_a_snapshot_has_it():
                 put(server, "logged")
                 await_log(server)
                 assert server.command("CONFIG", "SET", *setting) == "OK"
-                assert server.command("CONFIG", "GET", "appendonly") == [b"appendonly", b"no"]
                 harness.wait_for("the log stops", lambda: not runs(server))
                 put(server, "saved")
                 if state == "saved":
@@ -301,6 +299,18 @@ def later_log_of_redis_is_not_passed_over():
         assert restarted(server) == "logged"
 
 
+def tool_that_sets_only_what_differs_gets_its_log():
+    with default_server() as server:
+        for name, value in ("appendonly", "yes"), ("save", ""):
+            if server.command("CONFIG", "GET", name)[1] != value.encode():
+                assert server.command("CONFIG", "SET", name, value) == "OK"
+        assert server.command("CONFIG", "GET", "appendonly") == [b"appendonly", b"yes"]
+        put(server, "logged")
+        server.stop()
+        server.options = ["--appendonly", "yes", "--save", ""]
+        assert restarted(server) == "logged"
+
+
 def appendonly_no_loads_no_log():
     with default_server() as server:
         put(server, "logged")
@@ -353,7 +363,8 @@ def main():
                  spoiled_log_does_not_beat_the_snapshot, copy_of_the_last_snapshot_is_kept,
                  save_removes_deleted_values_from_the_log, lone_log_does_not_return_for_ever,
                  log_that_cannot_run_names_the_way_out, later_log_of_redis_is_not_passed_over,
-                 copy_of_the_directory_restores_its_newest_data):
+                 copy_of_the_directory_restores_its_newest_data,
+                 tool_that_sets_only_what_differs_gets_its_log):
         harness.case(case)
 
 
