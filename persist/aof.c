@@ -10,6 +10,7 @@
 #include "persist/aof_parts.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -412,10 +413,22 @@ trusted_ticket(const struct aof *a)
     return open && lax ? 0 : atomic_load(&s->durable);
 }
 
+/* A process that died during a first base has left files that no start can load. */
+static void
+drop_unfinished_base(struct aof *a)
+{
+    if (atomic_load(&a->p->shared->other_log) || faccessat(a->p->dir, a->p->append_dir, F_OK, 0) != 0 || open_dir(a) != 0)
+        return;
+    aof_dir_drop_unnamed(&a->dir);
+    aof_dir_close(&a->dir);
+}
+
 /* The default log begins only on a disk with room for its base, and for the next snapshot. */
 static int
 work_open_anew(struct aof *a)
 {
+    if (a->dir.fd < 0 && aof_default_lacks_room(a, a->p->dir))
+        drop_unfinished_base(a);
     if (!aof_default_lacks_room(a, a->p->dir))
         return aof_work_open(a);
     a->dir.why[0] = '\0';
@@ -602,6 +615,8 @@ work_close(struct aof *a)
     if (a->tail.fd >= 0)
         close(a->tail.fd);
     a->tail = (struct aof_tail){.fd = -1};
+    if (a->pausing) /* the increment of a first base may have filled the disk */
+        aof_dir_drop_unnamed(&a->dir);
     aof_dir_close(&a->dir);
     return error;
 }

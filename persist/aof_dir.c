@@ -385,6 +385,15 @@ aof_dir_drop_base(const struct aof_dir *d)
         unlinkat(d->fd, name, 0);
 }
 
+void
+aof_dir_drop_unnamed(const struct aof_dir *d)
+{
+    char name[AOF_NAME_MAX + 1];
+    aof_dir_drop_base(d);
+    if (d->fd >= 0 && !aof_dir_is_replaced(d) && aof_name_increment(name, d->prefix, next_sequence(d, AOF_FILE_INCREMENT)))
+        unlinkat(d->fd, name, 0);
+}
+
 static bool
 is_kept(const struct aof_file *f, int64_t first)
 {

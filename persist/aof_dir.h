@@ -81,6 +81,8 @@ bool aof_dir_is_empty(const struct aof_dir *d);
 bool aof_dir_base_name(const struct aof_dir *d, char name[AOF_NAME_MAX + 1]);
 /* Deletes the file of that name, unless somebody has replaced the manifest. */
 void aof_dir_drop_base(const struct aof_dir *d);
+/* Deletes the next base and the next increment, with the same exception. An abandoned first base leaves them. */
+void aof_dir_drop_unnamed(const struct aof_dir *d);
 /* That base and the increments from number `first` on (tail is one of them, named or not; NULL: none is written) become the whole
  * file; what else the manifest names becomes history, and is deleted unless aof_retention.h keeps it. */
 int aof_dir_rebase(struct aof_dir *d, bool base, int64_t first, const struct aof_tail *tail);

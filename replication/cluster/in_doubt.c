@@ -72,7 +72,7 @@ has_new_source(const struct cluster_map_sh *old, const struct cluster_map_sh *ne
 {
     const unsigned was = old->owner[slot], is = new->owner[slot];
     return was != CLUSTER_NOBODY && old->other[slot] == was && is != CLUSTER_NOBODY &&
-        new->myself != is && strcmp(old->node[was].id, new->node[is].id) != 0;
+        strcmp(old->node[was].id, new->node[is].id) != 0 && is != new->myself;
 }
 
 void

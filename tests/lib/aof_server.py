@@ -20,10 +20,11 @@ class Tapped(harness.Kvstash):
         super().__init__(*options, **more)
         self.journal = journal
         self.tap = file_tap.Tap(self.dir)
+        self.tapped_dir = self.dir
 
     def start(self):
         before = dict(os.environ)
-        os.environ.update(self.tap.environment(self.dir, journal=self.journal))
+        os.environ.update(self.tap.environment(self.tapped_dir, journal=self.journal))
         try:
             super().start()
         finally:

@@ -5,6 +5,7 @@ than the last snapshot."""
 import errno
 import glob
 import os
+import shutil
 import signal
 import sys
 import time
@@ -199,6 +200,30 @@ def crash_in_the_first_base():
         assert int(server.command("GET", "n")) == last and logs_in(server) == ["appendonlydir"]
 
 
+def unfinished_first_base_gives_its_room_back():
+    for end in None, lose_region, harness.Kvstash.kill_everything:
+        with small_disk.mounted(128) as disk, tapped_server("--dir", disk) as server:
+            server.command("SET", "old", os.urandom(4 * MB))
+            server.stop()
+            server.tap.set_write_rate(100000)
+            server.tapped_dir = disk
+            server.start()
+            harness.wait_for("an increment", lambda: glob.glob(disk + "/appendonlydir/*.incr.aof"))
+            write(server, 20, 10000)
+            harness.wait_for("its writes", lambda: shutil.disk_usage(disk).used > 22 * MB)
+            assert not runs(server)
+            if end:
+                end(server)
+            small_disk.fill(disk, 4)
+            if end:
+                server.start()
+            else:
+                write(server, 8, 10000)
+            harness.wait_for("the room", lambda: shutil.disk_usage(disk).free > 16 * MB, 30)
+            server.tap.set_write_rate(0)
+            assert server.command("SAVE") == "OK", server.read_log()
+
+
 def page_and_metrics_tell():
     port = harness.free_port()
     with tapped_server("--prometheus-listen", "127.0.0.1:%d" % port) as server:
@@ -345,7 +370,8 @@ def main():
     for case in (another_program_fills_the_disk, tmpfs_in_a_small_container,
                  large_values_in_a_small_container, bgsave_fails_although_the_log_is_gone,
                  full_sync_takes_the_room_of_the_log, an_import_leaves_room_for_its_snapshot,
-                 bgsave_that_needs_the_room_of_the_log_keeps_its_data):
+                 bgsave_that_needs_the_room_of_the_log_keeps_its_data,
+                 unfinished_first_base_gives_its_room_back):
         try:
             harness.case(case)
         except harness.Skip as reason:
