@@ -17,6 +17,7 @@
 #include "sentinel/need.h"
 #include "sentinel/peer.h"
 #include "sentinel/tls.h"
+#include "sentinel/front/protected_mode.h"
 
 #define ASK_MS 1000         /* between requests to another sentinel */
 #define COMPARE_MS 10000    /* the same, once this sentinel has an etcd */
@@ -124,7 +125,7 @@ etcd_discovery_connect(
     struct sentinel *s, const struct endpoint *at, const struct peer_callbacks *callbacks)
 {
     const struct settings *x = &s->settings;
-    const char *password = x->sentinel_pass ? x->sentinel_pass : x->requirepass;
+    const char *password = protected_mode_own_password(s);
     const char *user = x->sentinel_pass && x->sentinel_user ? x->sentinel_user : "default";
     struct peer *p = peer_open(
         s->loop, at, x->source ? x->source : "", tls_sentinels(s), callbacks);

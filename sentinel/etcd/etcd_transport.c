@@ -26,6 +26,7 @@
 #include "sentinel/groups/hello.h"
 #include "sentinel/need.h"
 #include "sentinel/tls.h"
+#include "sentinel/front/protected_mode.h"
 
 #define BACKLOG 64
 #define RENEW_MS 10000      /* between DNS lookups, and between attempts to listen */
@@ -264,7 +265,7 @@ transport_addresses(const struct sentinel *s, struct endpoint places[], unsigned
 static const char *
 remedy(const char *why)
 {
-    static const char *const refusals[] = {"NOAUTH", "WRONGPASS", "NOPERM"};
+    static const char *const refusals[] = {"NOAUTH", "WRONGPASS", "NOPERM", "DENIED"};
     for (unsigned i = 0; i < sizeof refusals / sizeof *refusals; i++)
         if (strstr(why, refusals[i]))
             return "; set `sentinel sentinel-user` and `sentinel sentinel-pass` to a user who may "
@@ -335,8 +336,7 @@ transport_turn(struct sentinel *s)
         return;
     hello_own_address(s, own.host, &own.port);
     relays_configure(all->relays, &own, tls_sentinels(s),
-        x->sentinel_pass ? x->sentinel_user : NULL,
-        x->sentinel_pass ? x->sentinel_pass : x->requirepass, x->source);
+        x->sentinel_pass ? x->sentinel_user : NULL, protected_mode_own_password(s), x->source);
     for (struct transport_member **place = &all->first, *w; (w = *place);) {
         if (!needs_route(s, w)) {
             drop(s, place);

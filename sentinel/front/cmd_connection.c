@@ -75,6 +75,14 @@ cmd_shutdown(struct client *c, const struct request *q)
 
 /* ---- AUTH and HELLO -------------------------------------------------------------------------- */
 
+/* A stranger learns from its rights whether it has guessed an auth-pass. */
+static void
+log_wrong_guess(struct client *c, const char *name)
+{
+    if (c->is_stranger)
+        users_log_denial(c->sentinel, name, "auth", "AUTH", c);
+}
+
 static bool
 log_in(struct client *c, const char *name, const char *password)
 {
@@ -88,6 +96,7 @@ log_in(struct client *c, const char *name, const char *password)
         c->user = u;
         c->known = true;
         c->is_stranger &= !knows_servers && (u->flags & ACL_USER_NOPASS);
+        log_wrong_guess(c, name);
         audit_client(c, "login", NULL, "");
         return true;
     }
@@ -100,15 +109,17 @@ log_in(struct client *c, const char *name, const char *password)
 void
 cmd_auth(struct client *c, const struct request *q)
 {
-    if (q->argc > 3)
+    if (q->argc > 3) {
         resp_out_error(&c->out, "ERR syntax error");
-    else if (q->argc == 2 && (user_find(c->sentinel, "default")->flags & ACL_USER_NOPASS) &&
-        !protected_mode_admits(c, q->argv[1]))
+    } else if (q->argc == 2 && (user_find(c->sentinel, "default")->flags & ACL_USER_NOPASS) &&
+        !protected_mode_admits(c, q->argv[1])) {
+        log_wrong_guess(c, "default");
         resp_out_error(&c->out,
             "ERR AUTH <password> called without any password configured for the default user. Are "
             "you sure your configuration is correct?");
-    else if (log_in(c, q->argc == 3 ? q->argv[1] : "default", q->argv[q->argc - 1]))
+    } else if (log_in(c, q->argc == 3 ? q->argv[1] : "default", q->argv[q->argc - 1])) {
         resp_out_ok(&c->out);
+    }
 }
 
 /* A name has only printable ASCII characters, and no spaces. */

@@ -34,6 +34,15 @@ protected_mode_admits(const struct client *c, const char *password)
     return false;
 }
 
+const char *
+protected_mode_own_password(const struct sentinel *s)
+{
+    const char *password = s->settings.sentinel_pass ?: s->settings.requirepass;
+    for (const struct group *g = s->groups; g && !password && !s->settings.open; g = g->next)
+        password = g->auth_pass;
+    return password;
+}
+
 /* PUBLISH announces a sentinel, so it is no question. */
 static bool
 is_question(const struct command *row)

@@ -7,7 +7,7 @@
  * their questions, because applications ask it for the primary without a login. It takes all other
  * commands only from its own address, from those of other sentinels, which have announced
  * themselves on the servers, and from clients that know an auth-pass, such as a server that has
- * moved.
+ * moved, or a sentinel behind NAT.
  *
  * Process: sentinel. Fails: the client gets an error.
  */
@@ -20,6 +20,8 @@
 bool protected_mode_is_stranger(const struct sentinel *s, bool is_local);
 /* Is the client a stranger, and this password the auth-pass of a group? */
 bool protected_mode_admits(const struct client *c, const char *password);
+/* The password with which this sentinel logs in to the others; NULL: none. The sentinel owns it. */
+const char *protected_mode_own_password(const struct sentinel *s);
 /* False: the client got an error, and is perhaps to be closed. */
 bool protected_mode_check(struct client *c, const struct command *row);
 

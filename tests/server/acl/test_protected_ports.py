@@ -131,16 +131,18 @@ def others_can_only_ask_a_sentinel_that_guards_something():
             for login, reply in (("secret", "OK"), ("copier secret", "OK"), ("admin own", "OK"),
                                  ("secre", "DENIED"), ("default anything", "DENIED")):
                 assert ask(FAR, port, "AUTH " + login, change) == reply, login
+            assert "b'count', 2" in str(ask(LOCAL, port, "ACL LOG")), "both wrong guesses"
 
 
-def guarding_sentinels_find_each_other():
+def guarding_sentinels_find_each_other(is_behind_nat):
     if not shutil.which("etcd"):
         raise harness.Skip("etcd is not installed")
     with contextlib.ExitStack() as stack:
         server = stack.enter_context(started("requirepass secret"))
         group = [
             stack.enter_context(watching(
-                server, LOCAL, f"sentinel auth-pass {NAME} secret", f"bind-source-addr {at}",
+                server, LOCAL, f"sentinel auth-pass {NAME} secret", f"sentinel announce-ip {at}",
+                f"bind-source-addr {FAR if is_behind_nat else at}",
                 f"engine-port {27000 + n}", address=at))
             for n, at in enumerate(MACHINES)]
         harness.wait_for("one etcd", lambda: all(s.votes() for s in group), 180)
@@ -162,7 +164,8 @@ def main():
     harness.case(a_groups_sentinel_follows_its_server)
     harness.case(a_password_in_a_user_line_closes_the_bus)
     harness.case(others_can_only_ask_a_sentinel_that_guards_something)
-    harness.case(guarding_sentinels_find_each_other)
+    harness.case(guarding_sentinels_find_each_other, False)
+    harness.case(guarding_sentinels_find_each_other, True)
 
 
 harness.run(main)
