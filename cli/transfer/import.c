@@ -70,13 +70,28 @@ note_expired(struct import *m, uint64_t db, struct resp_arg name)
         m->expired.has_failed = true;
 }
 
-/* The server has deleted such a key at once, but the log's writer still had it. */
+/* Does the command have the same result whatever its first key holds? */
 static bool
-needs_expired_key(const struct import *m, const struct item *item)
+discards_key(const struct item *item)
 {
-    const bool replaces = item_word_is(&item->argv[0], "SET") && !item_word_is(&item->argv[item->argc - 1], "KEEPTTL");
-    return item->argc > 1 && !replaces && !item_word_is(&item->argv[0], "DEL") && !item_word_is(&item->argv[0], "UNLINK") &&
-        (m->expired.has_failed || key_set_has(&m->expired, item->db, item->argv[1]));
+    bool replaces = item_word_is(&item->argv[0], "SET");
+    for (int i = 3; i < item->argc && replaces; i++)
+        replaces = item_word_is(&item->argv[i], "PXAT") ? ++i < item->argc : item_word_is(&item->argv[i], "NX");
+    return replaces || item_word_is(&item->argv[0], "DEL") || item_word_is(&item->argv[0], "UNLINK");
+}
+
+/* The server has deleted an expired key at once, but the log's writer still had it. */
+static void
+follow_expiries(struct import *m, const struct item *item)
+{
+    if (item->argc < 2)
+        return;
+    if (discards_key(item))
+        key_set_remove(&m->expired, item->db, item->argv[1]);
+    else
+        m->late += m->expired.has_failed || key_set_has(&m->expired, item->db, item->argv[1]);
+    if (is_late(item))
+        note_expired(m, item->db, item->argv[1]);
 }
 
 bool
@@ -149,9 +164,7 @@ take(struct import *m, struct item *item, const char **why)
         note_expired(m, item->db, item->key);
     if (item->kind != ITEM_COMMAND)
         return import_pipe_put(&m->pipe, item);
-    m->late += needs_expired_key(m, item);
-    if (is_late(item))
-        note_expired(m, item->db, item->argv[1]);
+    follow_expiries(m, item);
     return take_command(m, item, why);
 }
 

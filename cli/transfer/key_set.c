@@ -12,17 +12,32 @@ hash_of(uint64_t db, struct resp_arg name)
     return XXH3_64bits_withSeed(name.data, name.len, db);
 }
 
-bool
-key_set_has(const struct key_set *s, uint64_t db, struct resp_arg name)
+static struct set_key *
+key_set_find(const struct key_set *s, uint64_t db, struct resp_arg name)
 {
     for (struct hash_table_node *n = hash_table_find(&s->table, hash_of(db, name)); n;
          n = hash_table_find_next(n)) {
-        const struct set_key *key = HASH_TABLE_OWNER(n, struct set_key, node);
+        struct set_key *key = HASH_TABLE_OWNER(n, struct set_key, node);
         if (key->db == db && key->name.len == name.len &&
             memcmp(key->name.data, name.data, name.len) == 0)
-            return true;
+            return key;
     }
-    return false;
+    return NULL;
+}
+
+bool
+key_set_has(const struct key_set *s, uint64_t db, struct resp_arg name)
+{
+    return key_set_find(s, db, name) != NULL;
+}
+
+void
+key_set_remove(struct key_set *s, uint64_t db, struct resp_arg name)
+{
+    struct set_key *key = key_set_find(s, db, name);
+    if (key)
+        hash_table_remove(&s->table, &key->node);
+    free(key);
 }
 
 void

@@ -21,6 +21,7 @@ struct key_set {
 };
 
 void key_set_add(struct key_set *s, uint64_t db, struct resp_arg name);
+void key_set_remove(struct key_set *s, uint64_t db, struct resp_arg name);
 bool key_set_has(const struct key_set *s, uint64_t db, struct resp_arg name);
 /* Returns the keys, and leaves `s` empty. */
 struct key_set key_set_detach(struct key_set *s);

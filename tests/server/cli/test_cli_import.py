@@ -352,8 +352,11 @@ def passed_times(server, top):
     with open(path, "wb") as f:  # the base has the key, with the time 1 ms and no checksum
         f.write(b"REDIS0009\xfc\1" + bytes(7) + b"\0\1a\1x\xff" + bytes(8) + harness.encode("PERSIST", "a"))
     assert "1 commands came after" in run(server, "import", path, status=1)
-    write_log(path, [["SET", "a", "1", "PXAT", "1"], ["SET", "a", "2", "PXAT", "2"], ["DEL", "a"], ["INCR", "b"]])
+    write_log(path, [["SET", "a", "1", "PXAT", "1"], ["SET", "a", "2", "PXAT", "2"], ["DEL", "a"], ["INCR", "a"]])
     assert "came after" not in run(server, "import", path)
+    for options in ["xx"], ["KEEPTTL", "GET"], ["PXAT", "4102444800000", "XX"]:
+        write_log(path, [["SET", "a", "1", "PXAT", "1"], ["SET", "a", "2", *options]])
+        assert "1 commands came after" in run(server, "import", path, status=1)
 
 
 def cluster(top):
