@@ -223,7 +223,7 @@ from_snapshot(struct boot_choice *c, const struct boot_facts *f, const char *why
     const struct survey_file *log = s->log.there ? &s->log : &s->log_old;
     if (s->rdb.why[0])
         say(c, BOOT_REFUSE, "%s", s->rdb.why);
-    else if (f->default_log && may_be_later_foreign_log(log, &s->rdb))
+    else if (f->allows_log && may_be_later_foreign_log(log, &s->rdb))
         say(c, BOOT_REFUSE, "another program wrote the append-only file %s, which may be newer than the snapshot %s; to load the "
             "append-only file, set appendonly yes; to load the snapshot, move the append-only file away", log->path, s->rdb.path);
     else if (s->rdb.there)

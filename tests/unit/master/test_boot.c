@@ -533,7 +533,8 @@ Test(boot, later_log_of_another_program_needs_a_choice)
         struct survey_file *log = is_single_file ? &survey.log_old : &survey.log;
         make_file(log, FOREIGN, "/d/log");
         log->written_ns = survey.rdb.written_ns + is_later;
-        f.allows_log = f.default_log = is_auto;
+        f.allows_log = is_auto;
+        f.default_log = false; /* as in a cache */
         boot_decide(&choice, &f);
         cr_assert_str_eq(shown(), is_auto && (is_later || !survey.rdb.ours) ? "X" : "F", "%u", i);
     }
