@@ -389,7 +389,10 @@ reconcile_record(struct group *g)
     } else {
         g->contest_ms = 0;
         failover_on_record(g);
-        g->overrides = OVERRIDE_NONE; /* last: it says whether the primary is still the file's */
+        /* A hello may still disprove the file's primary (failover.c). Without an epoch this may
+         * not even be the group's etcd. */
+        if (g->overrides != OVERRIDE_FILE || (g->epoch != 0 && !r->changing))
+            g->overrides = OVERRIDE_NONE;
     }
 }
 

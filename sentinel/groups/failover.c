@@ -494,14 +494,15 @@ adopt_recorded_primary(struct group *g)
         member_refresh(g->primary);
 }
 
-/* Does the file name a former primary, while the record names the one that a failover replaces?
- * That server may be up with an empty disk, and this sentinel would end the failover by recording
- * it (failover_start_clear_claim). Without a hello as proof the file stays valid: an operator may
- * have restored a backup on the server that it names. */
+/* Does this sentinel name a former primary, while the record names the one that a failover
+ * replaces? It would record that server, whose old data or empty disk could then win. This needs a
+ * proof, because an operator may have named a server with a restored backup. A new file has no
+ * epoch, so only a hello can prove that it is outdated. */
 static bool
-has_outdated_file(const struct group *g)
+has_former_primary(const struct group *g)
 {
-    return g->overrides == OVERRIDE_FILE && g->has_heard_later_primary &&
+    const bool has_missed_term = g->epoch != 0 && g->epoch < g->renewal.token;
+    return (has_missed_term || (g->overrides == OVERRIDE_FILE && g->has_heard_later_primary)) &&
         !endpoint_is_same(&g->record.primary, &g->primary->at);
 }
 
@@ -552,8 +553,6 @@ failover_on_record(struct group *g)
     }
     if (c->state == FAILOVER_IDLE && !g->record.changing)
         adopt_recorded_primary(g);
-    else if (c->state == FAILOVER_IDLE && has_outdated_file(g))
-        switch_to_recorded_primary(g); /* without the epoch, which belongs to the next primary */
 }
 
 /* ---- turns ----------------------------------------------------------------------------------- */
@@ -603,6 +602,8 @@ failover_group_turn(struct group *g)
 {
     accept_election(g);
     struct failover *c = &g->failover;
+    if (c->state == FAILOVER_IDLE && g->record.changing && has_former_primary(g))
+        switch_to_recorded_primary(g); /* without the epoch, which belongs to the next primary */
     if (c->state == FAILOVER_IDLE && reconf_forget_leaver(g))
         config_save_file(g->sentinel);
     bool again = clock_ms() - c->asked_ms > ASK_AGAIN_MS;

@@ -21,6 +21,7 @@
 #define ASK_AGAIN_MS 500     /* before repeating an unanswered etcd request */
 #define REPORT_VALID_MS 3000 /* a server's report counts as current for this long */
 #define KNOWN_MS 3000        /* for all servers to answer */
+#define HELLO_MS 5000        /* for other sentinels to reach a server, and publish there */
 #define IDLE_MS 1500         /* enough to learn of a promotion by another sentinel */
 
 /* ---- a primary that reports that it has stepped down ----------------------------------------- */
@@ -130,6 +131,14 @@ failover_start_is_due(const struct group *g)
         (!g->failover.started_ms || clock_ms() - g->failover.started_ms > backoff_ms(g));
 }
 
+/* A hello may still prove that the file names a former primary (failover.c). */
+static bool
+awaits_hello(const struct group *g)
+{
+    return g->overrides == OVERRIDE_FILE && consensus_listened_ms(g->sentinel) < HELLO_MS &&
+        !endpoint_is_same(&g->record.primary, &g->primary->at);
+}
+
 void
 failover_start_clear_claim(struct group *g)
 {
@@ -138,7 +147,8 @@ failover_start_clear_claim(struct group *g)
     bool own = strcmp(g->record.by, g->sentinel->id) == 0;
     if (!g->record.changing || primary->down || primary->reported != ROLE_PRIMARY ||
         !primary->info_ms || failover_start_is_claimed(g) || !consensus_is_fresh(g->sentinel) ||
-        !(own || consensus_is_coordinator(g)) || clock_ms() - g->failover.since_ms < ASK_AGAIN_MS)
+        !(own || consensus_is_coordinator(g)) || awaits_hello(g) ||
+        clock_ms() - g->failover.since_ms < ASK_AGAIN_MS)
         return;
     g->failover.since_ms = clock_ms();
     struct record next = g->record;

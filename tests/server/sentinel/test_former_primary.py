@@ -19,6 +19,9 @@ from managed import state  # noqa: E402
 from replica_group import Member, follows, wipe  # noqa: E402
 from sentinels import DOWN_MS, NAME, Etcd, Sentinel  # noqa: E402
 
+# The sentinel with the lowest ID clears the claims that nobody seems to work on.
+CLEARS_CLAIMS = "sentinel myid " + "0" * 40
+
 
 @contextlib.contextmanager
 def group(*lines, etcd=None):
@@ -78,6 +81,12 @@ def takes_writes(member):
     return False
 
 
+def is_fenced(member):
+    with contextlib.suppress(EOFError, ConnectionError):  # the fence closes its clients
+        return state(member)["role"] == "alone"
+    return False
+
+
 def is_synced(member):
     return member.info("replication").get("write_quorum_synced") == "1"
 
@@ -89,7 +98,7 @@ def lose_disk(member):
 
 def expect_fence(sentinel, member):
     member.start()
-    harness.wait_for("it stops serving", lambda: state(member)["role"] == "alone", 10)
+    harness.wait_for("it stops serving", lambda: is_fenced(member), 10)
     assert not takes_writes(member)
     assert "acts as a primary" in sentinel.log() or "has lost its data" in sentinel.log()
 
@@ -160,7 +169,7 @@ def all_disks_are_lost(restores):
             lose_disk(member)
         for member in replica, first:
             member.start()
-            harness.wait_for("it stops serving", lambda m=member: state(m)["role"] == "alone")
+            harness.wait_for("it stops serving", lambda m=member: is_fenced(m))
         if restores:
             snapshot.write_bytes(backup)
         sentinel.process.send_signal(signal.SIGSTOP)  # so that it never sees the server load
@@ -199,22 +208,52 @@ def a_forgotten_sentinel_leaves_a_new_group_alone():
         expect_no_fence(sentinel, first)
 
 
-def it_returns_on_a_new_disk_during_a_failover():
-    with group() as (sentinel, first, second, replica), contextlib.ExitStack() as stack:
+def expect_the_recorded_primary(sentinel, late, first, second, replica):
+    """late: a sentinel whose file names the first server, while a failover waits for the second."""
+    harness.wait_for("a switch", lambda: late.names(second) or sentinel.names(first), 60)
+    assert sentinel.names(second)
+    second.start()
+    replica.start(second)
+    for member in first, replica:
+        harness.wait_for("the correction", lambda m=member: follows(m, second))
+    for member in first, second, replica:
+        harness.wait_for("its data", lambda m=member: m.command("GET", "k") == b"1")
+
+
+def it_returns_on_a_new_disk_during_a_failover(how):
+    with contextlib.ExitStack() as stack:
+        etcd, more = Etcd() if how == "external etcd" else None, [CLEARS_CLAIMS]
+        if etcd:
+            stack.callback(etcd.end)
+            more.append(f"engine http://127.0.0.1:{etcd.port}")
+        sentinel, first, second, replica = stack.enter_context(group(etcd=etcd))
         lose_all_servers(sentinel, first, second, replica)
         lose_disk(first)
+        if how != "early hello":  # without an external etcd, the new sentinel creates one meanwhile
+            sentinel.process.send_signal(signal.SIGSTOP)
+            stack.callback(sentinel.process.send_signal, signal.SIGCONT)
         first.start()
-        # The sentinel with the lowest ID clears the claims that nobody seems to work on.
-        new = Sentinel(first, own=True, more=["sentinel myid " + "0" * 40])
+        new = Sentinel(first, own=True, more=more)
         stack.callback(new.end)
-        harness.wait_for("a switch", lambda: new.names(second) or sentinel.names(first))
-        assert sentinel.names(second)
-        second.start()
-        replica.start(second)
-        for member in first, replica:
-            harness.wait_for("the correction", lambda m=member: follows(m, second))
-        for member in first, second, replica:
-            harness.wait_for("its data", lambda m=member: m.command("GET", "k") == b"1")
+        if how != "early hello":
+            harness.wait_for("it reads an etcd", lambda: reads_etcd(new))
+            sentinel.process.send_signal(signal.SIGCONT)
+        expect_the_recorded_primary(sentinel, new, first, second, replica)
+
+
+def its_sentinel_has_missed_the_failover():
+    """No server runs that could carry a hello to that sentinel."""
+    with group() as (sentinel, first, second, replica), contextlib.ExitStack() as stack:
+        late = Sentinel(first, own=True, more=[CLEARS_CLAIMS])
+        stack.callback(late.end)
+        harness.wait_for("it has joined", lambda: late.can_change(2) and sentinel.can_change(2))
+        late.process.terminate()
+        late.process.wait(harness.STOP_S)
+        lose_all_servers(sentinel, first, second, replica)
+        late.start()
+        harness.wait_for("its switch", lambda: late.names(second), 60)
+        first.start()
+        expect_the_recorded_primary(sentinel, late, first, second, replica)
 
 
 def reads_etcd(sentinel):
@@ -276,7 +315,9 @@ def main():
         harness.case(all_disks_are_lost, restores)
     harness.case(it_starts_from_a_copied_snapshot)
     harness.case(a_forgotten_sentinel_leaves_a_new_group_alone)
-    harness.case(it_returns_on_a_new_disk_during_a_failover)
+    for how in "early hello", "late hello", "external etcd":
+        harness.case(it_returns_on_a_new_disk_during_a_failover, how)
+    harness.case(its_sentinel_has_missed_the_failover)
     for how in "command", "edited file", "new file":
         harness.case(an_operator_names_a_new_server_during_a_failover, how)
 
