@@ -168,14 +168,22 @@ find_gap(const struct engine *e, bool has_list)
     return is_primary(e) ? WRITE_GAP_OLD_VERSION : WRITE_GAP_PRIMARY;
 }
 
-/* Except with in-sync, one synced replica is enough: others may be too distant for the list.
- * Sentinels of 0.10.0 send a replica no list. */
+/* A list from before the start may be outdated. Outside a cluster no new one may come: the
+ * sentinels may be down, or run 0.10.0. */
+static bool
+expects_list(const struct engine *e)
+{
+    const int64_t role_ms = atomic_load(&replica_shared(e->control)->upstream.role_ms);
+    return quorum_wants_list(e) && !awaited_is_received(e) &&
+        (e->cluster || clock_ms() - role_ms < WATCHED_MS);
+}
+
+/* Except with in-sync, one synced replica is enough: others may be too distant for the list. */
 static bool
 should_be_listed(const struct engine *e, const struct write_status *s)
 {
-    const bool expects_list = e->cluster && quorum_wants_list(e) && !awaited_is_received(e);
-    return (s->copies > 0 || expects_list) && !quorum_leaves_list(e) &&
-        s->copies < (quorum_setting(e) == 0 ? IN_SYNC_NODES : 2);
+    const unsigned enough = quorum_setting(e) == 0 ? IN_SYNC_NODES : 2;
+    return !quorum_leaves_list(e) && (expects_list(e) || (s->copies > 0 && s->copies < enough));
 }
 
 struct write_status

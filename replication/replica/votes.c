@@ -267,7 +267,8 @@ start(struct control_sh *c)
     /* only for a new region; the replicator removes it from the file while the data are loaded */
     v->end = read && !atomic_load(&v->known) ? f.end : (struct token_end){0};
     v->shut_down = (read && f.end.next != 0) || (v->shut_down && atomic_load(&v->restarted));
-    atomic_store(&v->restarted, 1);
+    /* a primary with a lease goes on in its term, as after an upgrade in place */
+    atomic_store(&v->restarted, !lease_state_lasts(v, clock_boot_ns()));
     atomic_store(&v->ancestry, read ? f.ancestry : 0);
     atomic_store(&v->ancestry_since, read ? f.ancestry_since : 0);
     atomic_store(&v->next_ancestry, read ? f.ancestry : 0);

@@ -541,6 +541,14 @@ watch_request_info(struct member *m)
     peer_ask(m->commands, take_info, m, group_command(m->group, "INFO"), NULL);
 }
 
+/* A replica may appear at any moment, perhaps with a new address. A primary that shuts down waits
+ * only seconds for it to get in sync. */
+static bool
+lacks_replica(const struct group *g)
+{
+    return !g->replicas || in_sync_count(&g->record.in_sync, IN_SYNC_SYNCED) == 1;
+}
+
 static int64_t
 info_period(const struct member *m)
 {
@@ -550,10 +558,10 @@ info_period(const struct member *m)
         return PROMOTION_INFO_MS;
     bool close = g->odown || g->primary->down || g->failover.state != FAILOVER_IDLE ||
         m->link_down_ms || m->reported != m->role || (m->role == ROLE_REPLICA && !m->link_up) ||
-        m->locked_out ||                     /* passwords differ briefly during a change */
-        g->primary->refusal[0] ||            /* has_successor needs a recent INFO */
-        !g->replicas ||                      /* replicas may appear at any moment, */
-        clock_ms() - g->found_ms < FOUND_MS; /* and soon after each other */
+        m->locked_out ||          /* passwords differ briefly during a change */
+        g->primary->refusal[0] || /* has_successor needs a recent INFO */
+        (m == g->primary && lacks_replica(g)) ||
+        clock_ms() - g->found_ms < FOUND_MS; /* replicas appear soon after each other */
     int64_t usual = g->sentinel->periods.info;
     return close && usual > FAST_INFO_MS ? FAST_INFO_MS : usual;
 }

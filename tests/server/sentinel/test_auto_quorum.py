@@ -11,10 +11,12 @@ import time
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import cluster  # noqa: E402
 import cluster_nodes  # noqa: E402
+import exporting  # noqa: E402
 import harness  # noqa: E402
 from managed import state  # noqa: E402
 from replica_group import Member, follows, freeze  # noqa: E402
 from sentinels import NAME, Sentinel  # noqa: E402
+from successor import TOOK_OVER  # noqa: E402
 
 AUTO = "save 3600 1", "busy-reply-threshold 300"
 READS_FOR_EVER = "redis.call('get', KEYS[1]) while true do end"
@@ -116,6 +118,20 @@ def a_lost_replica_pauses_writes_briefly(primary, replica):
     in_sync(primary, replica)
 
 
+def a_restarted_replica_is_ready_only_in_sync(primary, replica):
+    """Its region still has a list with its ID, and its files have none."""
+    page = harness.free_port()
+    for has_region in True, False:
+        replica.kill()
+        assert primary.command("SET", "k", "alone") == "OK"
+        if not has_region:
+            replica.forget()
+        replica.start(primary, "--prometheus-listen", "127.0.0.1:%d" % page)
+        harness.wait_for("/ready", lambda: exporting.ask(page, "/ready")[0] == 200)
+        assert replica.info().get("write_quorum_synced") == "1"
+    in_sync(primary, replica)
+
+
 def a_copied_directory_gets_its_own_id(primary, replica):
     copy = Member("kvstash", *AUTO, "replica-priority 0")
     with contextlib.ExitStack() as stack:
@@ -174,13 +190,17 @@ def with_in_sync_an_emptied_primary_takes_no_write():
 
 
 def a_planned_failover_promotes_a_standby():
-    """It is not listed, and lacks the PINGs that are on their way when it promises."""
+    """It is not listed, and lacks the PINGs that are on their way when it promises. In the last
+    two turns the primary has kept its role through an upgrade in place."""
     standby = "--cluster-replica-no-failover", "yes"
     with cluster_nodes.started(2, lambda: cluster.Node(*standby)) as (old, new):
         assert old.ask("CLUSTER", "ADDSLOTSRANGE", 0, cluster.SLOTS - 1) == "OK"
         harness.wait_for("a write", lambda: old.command("SET", "k", 0) == "OK")
         cluster_nodes.follow(new, old)
         for turn in range(1, 5):
+            if turn > 2:
+                old.process.send_signal(signal.SIGUSR2)
+                old.expect_logged(TOOK_OVER)
             cluster_nodes.wait_for_heirs(new)
             harness.wait_for("a write", lambda: old.command("SET", "k", turn) == "OK")
             harness.wait_for("its order", lambda: new.ask("CLUSTER", "FAILOVER") == "OK")
@@ -202,15 +222,17 @@ def the_only_copy_goes_on_with_the_default_log():
         harness.wait_for("it serves", lambda: ask(primary, "GET", "k") == b"alone", 60)
 
 
-def a_stopping_primary_waits_for_its_returned_replica(has_new_disk):
+def a_stopping_primary_waits_for_its_returned_replica(news):
     """A rolling restart goes on as soon as the replica's link is up."""
     with pair() as (_, primary, replica):
         in_sync(primary, replica)
         replica.kill()
         assert primary.command("SET", "k", "alone") == "OK"
-        if has_new_disk:
+        if "disk" in news:
             replica.forget()
             os.unlink(replica.dir + "/kvstash.token")
+        if "address" in news:
+            replica.move()
         replica.start(primary)
         harness.wait_for("its link", lambda: "state=online" in facts(primary).get("slave0", ""))
         primary.process.terminate()
@@ -237,6 +259,7 @@ def main():
             harness.case(a_script_on_the_replica_delays_no_write, primary, replica, command)
         harness.case(a_large_value_and_a_save_keep_the_replica_listed, sentinel, primary, replica)
         harness.case(a_lost_replica_pauses_writes_briefly, primary, replica)
+        harness.case(a_restarted_replica_is_ready_only_in_sync, primary, replica)
         harness.case(a_copied_directory_gets_its_own_id, primary, replica)
         harness.case(a_failover_runs_what_the_script_held_up, primary, replica)
         primary.start()
@@ -245,8 +268,8 @@ def main():
     harness.case(with_in_sync_an_emptied_primary_takes_no_write)
     harness.case(a_planned_failover_promotes_a_standby)
     harness.case(the_only_copy_goes_on_with_the_default_log)
-    for has_new_disk in False, True:
-        harness.case(a_stopping_primary_waits_for_its_returned_replica, has_new_disk)
+    for news in (), ("disk",), ("disk", "address"):
+        harness.case(a_stopping_primary_waits_for_its_returned_replica, news)
     harness.case(a_server_says_why_it_has_no_list)
 
 
