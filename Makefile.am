@@ -26,7 +26,7 @@ dist_docdetails_DATA = \
 	docs/details/backups.md docs/details/clients.md docs/details/cluster.md docs/details/compatibility.md \
 	docs/details/data-types.md docs/details/gaps.md docs/details/group.md docs/details/machines.md \
 	docs/details/memory.md docs/details/move.md docs/details/search.md docs/details/security.md \
-	docs/details/sentinels.md
+	docs/details/sentinels.md docs/details/upgrades.md
 docreferencedir = $(docpagesdir)/reference
 dist_docreference_DATA = docs/reference/commands.md docs/reference/metrics.md docs/reference/parameters.md
 docpicturesdir = $(docpagesdir)/pictures
