@@ -497,12 +497,14 @@ adopt_recorded_primary(struct group *g)
 /* Does this sentinel name a former primary, while the record names the one that a failover
  * replaces? It would record that server, whose old data or empty disk could then win. This needs a
  * proof, because an operator may have named a server with a restored backup. A new file has no
- * epoch, so only a hello can prove that it is outdated. */
+ * epoch, so only a hello can prove that it is outdated. Members that vote protect themselves, and
+ * may have elected a primary that the record lacks. */
 static bool
 has_former_primary(const struct group *g)
 {
     const bool has_missed_term = g->epoch != 0 && g->epoch < g->renewal.token;
-    return (has_missed_term || (g->overrides == OVERRIDE_FILE && g->has_heard_later_primary)) &&
+    return !group_votes(g) &&
+        (has_missed_term || (g->overrides == OVERRIDE_FILE && g->has_heard_later_primary)) &&
         !endpoint_is_same(&g->record.primary, &g->primary->at);
 }
 

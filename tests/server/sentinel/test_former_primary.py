@@ -16,7 +16,7 @@ import time
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 from managed import state  # noqa: E402
-from replica_group import Member, follows, wipe  # noqa: E402
+from replica_group import Member, elected, follows, vote, wipe  # noqa: E402
 from sentinels import DOWN_MS, NAME, Etcd, Sentinel  # noqa: E402
 
 # The sentinel with the lowest ID clears the claims that nobody seems to work on.
@@ -256,6 +256,43 @@ def its_sentinel_has_missed_the_failover():
         expect_the_recorded_primary(sentinel, late, first, second, replica)
 
 
+def voters_elect_it_while_etcd_is_down():
+    """The record still names the dead primary, and must not override their election."""
+    with contextlib.ExitStack() as stack:
+        members = [Member("kvstash", "appendonly yes") for _ in range(3)]
+        etcd = Etcd()
+        for process in etcd, *members:
+            stack.callback(process.end)
+        vote(members)
+        first = members[0]
+        for member in members:
+            member.start(None if member is first else first)
+        assert elected(*members) is first
+        sentinel, late = (Sentinel(first, own=True, more=[f"engine http://127.0.0.1:{etcd.port}"])
+                          for _ in range(2))
+        for each in sentinel, late:
+            stack.callback(each.end)
+        harness.wait_for("both", lambda: late.can_change(2) and sentinel.can_change(2))
+        late.process.terminate()
+        late.process.wait(harness.STOP_S)
+        assert sentinel.command("SENTINEL", "SET", NAME, "quorum", 1) == "OK"
+        sentinel.fail_over()
+        harness.wait_for("the failover", lambda: "+switch-master" in sentinel.log())
+        second, third = sorted(members[1:], key=sentinel.names, reverse=True)
+        harness.wait_for("its replicas", lambda: follows(first, second) and follows(third, second))
+        begun = len(sentinel.log())
+        second.kill()
+        third.kill()
+        harness.wait_for("the claim", lambda: "+elected-leader" in sentinel.log()[begun:])
+        late.start()
+        harness.wait_for("the record", lambda: late.answers() and reads_etcd(late))
+        time.sleep(6)  # for a hello with the later primary, which the sentinel does not report
+        etcd.end()
+        third.start(second)
+        primary = elected(first, third)
+        harness.wait_for("it names the elected one", lambda: late.names(primary), 30)
+
+
 def reads_etcd(sentinel):
     with contextlib.suppress(OSError, EOFError):
         return b"engine_status:ok" in sentinel.command("INFO")
@@ -318,6 +355,7 @@ def main():
     for how in "early hello", "late hello", "external etcd":
         harness.case(it_returns_on_a_new_disk_during_a_failover, how)
     harness.case(its_sentinel_has_missed_the_failover)
+    harness.case(voters_elect_it_while_etcd_is_down)
     for how in "command", "edited file", "new file":
         harness.case(an_operator_names_a_new_server_during_a_failover, how)
 
