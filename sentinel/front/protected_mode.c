@@ -38,8 +38,13 @@ const char *
 protected_mode_own_password(const struct sentinel *s)
 {
     const char *password = s->settings.sentinel_pass ?: s->settings.requirepass;
-    for (const struct group *g = s->groups; g && !password && !s->settings.open; g = g->next)
-        password = g->auth_pass;
+    if (password || s->settings.open || !s->groups)
+        return password;
+    /* Another sentinel may monitor only one of the groups, and must not learn of the others. */
+    password = s->groups->auth_pass;
+    for (const struct group *g = s->groups->next; g && password; g = g->next)
+        if (!g->auth_pass || strcmp(g->auth_pass, password) != 0)
+            return NULL;
     return password;
 }
 

@@ -3,6 +3,7 @@
 behind them. In the test's own network, further addresses stand for other machines."""
 import contextlib
 import os
+import select
 import shutil
 import socket
 import subprocess
@@ -152,6 +153,23 @@ def guarding_sentinels_find_each_other(is_behind_nat):
             assert ask(at, sentinel.port, "SENTINEL FLUSHCONFIG", address=at) == "OK"
 
 
+def a_sentinel_of_one_group_gets_no_password_of_another():
+    if not shutil.which("etcd"):
+        raise harness.Skip("etcd is not installed")
+    with started("requirepass secret") as server, server.connect() as c:
+        assert c.command("AUTH", "secret") == "OK"
+        for other in "secret", "private":
+            lines = (f"sentinel auth-pass {NAME} secret", f"sentinel monitor other {LOCAL} 1 2",
+                     f"sentinel auth-pass other {other}")
+            with socket.create_server((LOCAL, 0)) as peer, watching(server, LOCAL, *lines):
+                hello = (LOCAL, peer.getsockname()[1], "f" * 40, 0, NAME, LOCAL, server.port, 0)
+                publish = "PUBLISH", "__sentinel__:hello", ",".join(map(str, hello))
+                harness.wait_for("its connection", lambda: c.command(*publish) and select.select(
+                    [peer], [], [], 0.5)[0])
+                with peer.accept()[0] as link:
+                    assert (b"AUTH" in link.recv(999)) == (other == "secret")
+
+
 def main():
     if sys.argv[1:] != ["--apart"]:
         if subprocess.call(["unshare", "-n", "true"], stderr=subprocess.DEVNULL) != 0:
@@ -166,6 +184,7 @@ def main():
     harness.case(others_can_only_ask_a_sentinel_that_guards_something)
     harness.case(guarding_sentinels_find_each_other, False)
     harness.case(guarding_sentinels_find_each_other, True)
+    harness.case(a_sentinel_of_one_group_gets_no_password_of_another)
 
 
 harness.run(main)
