@@ -427,8 +427,10 @@ drop_unfinished_base(struct aof *a)
 static int
 work_open_anew(struct aof *a)
 {
-    if (a->dir.fd < 0 && aof_default_lacks_room(a, a->p->dir))
+    /* Later, such files may be those of a backup that somebody is copying in. */
+    if (!a->by_default.has_looked_for_room && a->dir.fd < 0 && aof_default_lacks_room(a, a->p->dir))
         drop_unfinished_base(a);
+    a->by_default.has_looked_for_room = true;
     if (!aof_default_lacks_room(a, a->p->dir))
         return aof_work_open(a);
     a->dir.why[0] = '\0';

@@ -59,6 +59,7 @@ struct aof_default {
     uint64_t saves;                  /* how many had begun at that function's last call, */
     int64_t saved_ns;                /* and when it last saw a new one */
     uint64_t base_write_ns;          /* the time of all write commands when the last base ended */
+    bool has_looked_for_room;        /* only the writer thread uses it */
     _Atomic uint64_t room_bytes;     /* that the disk must have free; the writer thread looks. 0: any */
 };
 

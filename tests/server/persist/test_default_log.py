@@ -5,6 +5,7 @@ than the last snapshot."""
 import errno
 import glob
 import os
+import pathlib
 import shutil
 import signal
 import sys
@@ -224,6 +225,19 @@ def unfinished_first_base_gives_its_room_back():
             assert server.command("SAVE") == "OK", server.read_log()
 
 
+def files_that_are_being_copied_in_stay():
+    """The manifest comes last, while the log retries for lack of room."""
+    with small_disk.mounted(12) as disk, tapped_server("--dir", disk) as server:
+        server.stop()
+        server.start()
+        harness.wait_for("the pause", lambda: pause_of(server) == "space")
+        base = pathlib.Path(disk, "appendonlydir", "appendonly.aof.1.base.rdb")
+        base.parent.mkdir(exist_ok=True)
+        base.write_bytes(b"REDIS")
+        time.sleep(4)  # two retries, which report nothing
+        assert base.exists()
+
+
 def page_and_metrics_tell():
     port = harness.free_port()
     with tapped_server("--prometheus-listen", "127.0.0.1:%d" % port) as server:
@@ -371,7 +385,7 @@ def main():
                  large_values_in_a_small_container, bgsave_fails_although_the_log_is_gone,
                  full_sync_takes_the_room_of_the_log, an_import_leaves_room_for_its_snapshot,
                  bgsave_that_needs_the_room_of_the_log_keeps_its_data,
-                 unfinished_first_base_gives_its_room_back):
+                 unfinished_first_base_gives_its_room_back, files_that_are_being_copied_in_stay):
         try:
             harness.case(case)
         except harness.Skip as reason:
