@@ -30,6 +30,7 @@
 #include "persist/load_search.h"
 #include "runtime/memory/cold_share.h"
 #include "runtime/server/control.h"
+#include "runtime/server/moving.h"
 #include "search/store/search_files.h"
 #include "shm/alloc/shm_account.h"
 
@@ -373,7 +374,8 @@ take_aux(struct load *d)
     const struct rdb_string *value = &d->in.value;
     if (d->l->own == 0 && !d->in_aof) /* a log goes on behind its base, and does not say how far */
         take_stream(d, &d->l->sh->stream);
-    if (is_named(&d->in.key, "repl-id")) /* followers have these keys until they are told otherwise */
+    /* Replicas have expired keys until they are told otherwise, and the source of a move may have extended their time. */
+    if (is_named(&d->in.key, "repl-id") || is_named(&d->in.key, MOVING_AUX))
         d->l->expires_nothing = true;
     if (d->l->own == 0 && is_named(&d->in.key, VOTES_POSITION_AUX))
         votes_load_position(d->l->engine->control, rdb_string_bytes(value), value->len);

@@ -42,6 +42,7 @@
 #include "runtime/memory/reserve.h"
 #include "runtime/memory/room.h"
 #include "runtime/server/control.h"
+#include "runtime/server/moving.h"
 #include "runtime/server/usage.h"
 #include "runtime/value/type_cold.h"
 #include "search/store/search_files.h"
@@ -333,6 +334,8 @@ put_aux(struct snapshot *s)
         replica_ids(replica_shared(s->engine->control), &ids);
         rdb_out_aux(&s->out, "repl-id", ids.id);
     }
+    if (moving_is_on(s->engine->control))
+        rdb_out_aux_int(&s->out, MOVING_AUX, 1);
     if (s->order.purpose != SNAPSHOT_COPY) /* another server's log has other tickets */
         put_ticket(s);
     buf_append(&s->out, s->indexes.data, s->indexes.len);

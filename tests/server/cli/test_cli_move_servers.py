@@ -175,6 +175,27 @@ def late_extension(program):
         assert ("1 keys were copied again" in said) == (program is not None), said
 
 
+def late_extension_across_a_restart():
+    """The target loads its snapshot only when the first times to live are over."""
+    with single() as old, single(None, "--save", "3600 1") as new:
+        source, target = old.servers[0], new.servers[0]
+        with Tool(old, new) as tool, source.connect() as c:
+            tool.says("following: ")
+            end_ms = int(time.time() * 1000) + 4000
+            c.pipeline([*(("SET", n, 1, "PXAT", end_ms) for n in range(200)),
+                        ("HSET", "h", "a", 1), ("HPEXPIREAT", "h", end_ms, "FIELDS", 1, "a")])
+            has(target, "HPEXPIRETIME", "h", "FIELDS", 1, "a", value=[end_ms])
+            tool.kill()
+            assert c.pipeline([*(("PERSIST", n) for n in range(200)),
+                               ("HPERSIST", "h", "FIELDS", 1, "a")]) == [1] * 200 + [[1]]
+        target.stop()
+        time.sleep(max(0, end_ms / 1000 - time.time()) + 0.01)
+        target.start()
+        new.at = "127.0.0.1:%d" % target.port
+        assert "resuming" in moving.run(old, new, "--switch", says="none differs")
+        assert target.command("DBSIZE") == 201
+
+
 def copies_again_and_keeps():
     with single(REDIS, "--repl-backlog-size", "16kb") as old, single() as new:
         source, target = old.servers[0], new.servers[0]
@@ -1025,6 +1046,7 @@ def main():
         (commands_of_all_kinds,),
         (late_extension, None),
         (late_extension, REDIS),
+        (late_extension_across_a_restart,),
         (copies_again_and_keeps,),
         (flushes_leave_half_of_the_keys,),
         (routine_flushes_need_no_copy,),
