@@ -21,6 +21,7 @@
 #include "runtime/exec/departure.h"
 #include "runtime/exec/multi.h"
 #include "replication/replica/replica.h"
+#include "runtime/server/moving.h"
 #include "runtime/server/usage.h"
 
 #define PORT_MAX 65535
@@ -246,6 +247,10 @@ static void
 mark_slot(struct cmd *c, const struct cluster_map_sh *m, unsigned slot, bool goes)
 {
     bool own = m->owner[slot] == m->myself;
+    if (moving_is_on(c->engine->control)) { /* MIGRATE would fail, and leave the slot open */
+        cmd_error(c, MOVING_TEXT);
+        return;
+    }
     if (goes && !own) {
         cmd_error(c, "ERR I'm not the owner of hash slot %u", slot);
         return;

@@ -156,6 +156,11 @@ def a_cluster_that_follows_is_kept():
     with moving.single() as old, moving.kvstash_cluster(3) as new, Tool(old, new) as tool:
         tool.says("following: ")
         tool.kill()
+        owner = moving.owner_of(new, 0)
+        other = next(node for node in new.primaries() if node is not owner)
+        for node, how, peer in (other, "IMPORTING", owner), (owner, "MIGRATING", other):
+            reply = node.command("CLUSTER", "SETSLOT", 0, how, peer.command("CLUSTER", "MYID"))
+            assert moving.is_error(reply) and reply.text.startswith("READONLY"), reply
         with old.servers[0].connect() as c:
             assert c.pipeline([("SET", "a", 1), ("FLUSHALL",), ("SET", "b", 1)]) == ["OK"] * 3
         tool.start()
