@@ -91,6 +91,32 @@ is_large_enough(struct copy *c)
         "the source has less than a tenth of the target's bytes. " MOVE_CHECK_IF_EMPTIED);
 }
 
+/* Many servers have FLUSHALL disabled, so an empty one does not get it. */
+static bool
+needs_flush(const struct move_side *to, unsigned shard)
+{
+    return to->shard[shard].keys > 0 || to->shard[shard].has_indexes;
+}
+
+/* Redis checks a command's name and rights when it queues it, and only then its fence. */
+static bool
+allows_flushes(struct move_side *to)
+{
+    bool ok = true;
+    for (unsigned i = 0; i < move_side_count(to) && ok; i++) {
+        if (!needs_flush(to, i))
+            continue;
+        if (!move_side_tell(to, i, RESTORE_WORDS("MULTI")))
+            return false;
+        ok = move_side_tell(to, i, RESTORE_WORDS("FLUSHALL", "SYNC")) ||
+            to->fault->kind != MOVE_FAULT_FINAL ||
+            move_fail(to->fault, MOVE_FAULT_FINAL,
+                "%s. The copy must empty it: allow FLUSHALL there", to->fault->text);
+        ok = move_side_tell(to, i, RESTORE_WORDS("DISCARD")) && ok;
+    }
+    return ok;
+}
+
 /* The source may have been emptied since INFO counted its keys. The record has a time, so that the
  * target's lag grows while the copy is incomplete. */
 static bool
@@ -100,6 +126,8 @@ store_copying(struct copy *c)
     if (!move_may_go_on(c->f->fault) || !is_still_empty(c) ||
         (c->verdict->must_not_halve &&
             !(move_check_not_halved(c->f->from, c->to, c->snapshots.keys) && is_large_enough(c))))
+        return false;
+    if (c->to->product != MOVE_KVSTASH && !allows_flushes(c->to))
         return false;
     c->has_begun = true;
     move_fence_warn_of_files(c->to);
@@ -143,14 +171,13 @@ restore_snapshots(struct copy *c)
 
 /* ---- into Redis and Valkey ------------------------------------------------------------------- */
 
-/* Many servers have FLUSHALL disabled. FUNCTION FLUSH deletes the record too,
- * so one transaction brings it back. */
+/* FUNCTION FLUSH deletes the record too, so one transaction brings it back. */
 static bool
 clear_shard(struct copy *c, unsigned shard)
 {
     struct move_side *to = c->to;
-    const bool is_empty = to->shard[shard].keys == 0 && !to->shard[shard].has_indexes;
-    return (is_empty || move_side_tell(to, shard, RESTORE_WORDS("FLUSHALL", "SYNC"))) &&
+    return (!needs_flush(to, shard) ||
+               move_side_tell(to, shard, RESTORE_WORDS("FLUSHALL", "SYNC"))) &&
         move_side_tell(to, shard, RESTORE_WORDS("MULTI")) &&
         move_side_tell(to, shard, RESTORE_WORDS("FUNCTION", "FLUSH")) &&
         move_side_put_record(to, shard, &to->shard[shard].record) &&
