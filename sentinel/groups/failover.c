@@ -503,7 +503,7 @@ static bool
 has_former_primary(const struct group *g)
 {
     const bool has_missed_term = g->epoch != 0 && g->epoch < g->renewal.token;
-    return !group_votes(g) &&
+    return (g->record.leases || !group_votes(g)) &&
         (has_missed_term || (g->overrides == OVERRIDE_FILE && g->has_heard_later_primary)) &&
         !endpoint_is_same(&g->record.primary, &g->primary->at);
 }
