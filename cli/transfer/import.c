@@ -160,7 +160,7 @@ take(struct import *m, struct item *item, const char **why)
     if (filter_cuts(&m->filter, item))
         return import_pipe_reject(&m->pipe, item, FILTER_CUTS);
     m->split_rules += m->o->cluster && import_splits_rule(item);
-    if (item->kind == ITEM_KEY && item->expires_ms >= 0 && item->expires_ms <= clock_wall_ms() && !m->o->keeps_expired)
+    if (item->kind == ITEM_KEY && import_pipe_is_expired(&m->pipe, item))
         note_expired(m, item->db, item->key);
     if (item->kind != ITEM_COMMAND)
         return import_pipe_put(&m->pipe, item);

@@ -375,13 +375,19 @@ put_timed(struct import_pipe *p, const struct item *item)
     return put_value(p, &made);
 }
 
+bool
+import_pipe_is_expired(const struct import_pipe *p, const struct item *key)
+{
+    return key->expires_ms >= 0 && key->expires_ms <= clock_wall_ms() && !p->o->keeps_expired;
+}
+
 static bool
 put_key(struct import_pipe *p, const struct item *item)
 {
     char built[BUILD_NAME_MAX];
     if (in_doubt(p, item->place) && !begin_build(&(struct building){ .p = p, .item = item }, built))
         return false;
-    if (item->expires_ms >= 0 && item->expires_ms <= clock_wall_ms() && !p->o->keeps_expired) {
+    if (import_pipe_is_expired(p, item)) {
         p->counts.expired++;
         return true;
     }

@@ -100,6 +100,8 @@ bool import_pipe_begin(struct import_pipe *p, const struct tool_options *o, stru
 bool import_pipe_skips(const struct item *item);
 /* False with p->error: the import is over. */
 bool import_pipe_put(struct import_pipe *p, const struct item *item);
+/* Would import_pipe_put leave this key out, because its time has passed? */
+bool import_pipe_is_expired(const struct import_pipe *p, const struct item *key);
 /* Something of the source that cannot be read. */
 bool import_pipe_reject(struct import_pipe *p, const struct item *item, const char *why);
 /* Waits for all replies. False also if the server refuses all. */

@@ -14,7 +14,8 @@
 
 #define MOVING_TEXT                                                                                \
     "READONLY kvstash-cli move is copying to this server, or has moved its writes to another one"
-/* An AUX field of snapshots. It precedes the keys, which the record does not. */
+/* An AUX field of snapshots. It tells the loader to keep expired keys; the record comes too late
+ * for that, after the keys. */
 #define MOVING_AUX "kvstash-moving"
 #define MOVING_OVER 1u    /* in move_ms: the record is `switched`, and has no effect here */
 #define MOVING_NO_TIME 2u /* in move_ms: the record has no time */
