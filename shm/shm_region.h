@@ -48,6 +48,8 @@ struct shm_region {
     uint64_t hash_seed;
     uint64_t run;                /* names this run of the server: the master's clock_ns when it bound the region; children inherit it */
     _Atomic uint64_t *progress;  /* of this process's slot: see shm_region_progress; NULL before it has one */
+    void (*on_progress)(void *arg); /* shm_region_progress's; it must take no lock and leave the data alone. NULL: none */
+    void *on_progress_arg;
     void (*wake)(void *arg, unsigned slot); /* makes the owner of a slot look at its mailbox, if it sleeps; NULL: nobody sleeps */
     void *wake_arg;
     void (*rest)(void *arg); /* shm_region_rest's; NULL: this process keeps its locks */
@@ -172,6 +174,8 @@ shm_region_progress(const struct shm_region *r)
 {
     if (r->progress) /* its only writer is this thread */
         atomic_store_explicit(r->progress, atomic_load_explicit(r->progress, memory_order_relaxed) + 1, memory_order_relaxed);
+    if (__builtin_expect(r->on_progress != NULL, 0))
+        r->on_progress(r->on_progress_arg);
 }
 /* The same at the beginning of a step that only reads: others may get the caller's locks here (long/long_read.h), so
  * it holds nothing but pointers into values that are marked. */

@@ -130,16 +130,14 @@ in_sync_observe(struct in_sync_replica *r, uint64_t end, int64_t elapsed_ms)
     xassert(elapsed_ms >= 0);
     const bool has_goal = r->acked != 0 && r->acked >= r->goal;
     const int64_t counted_ms = elapsed_ms < REPORT_MOST_MS ? elapsed_ms : REPORT_MOST_MS;
-    if (r->is_busy && r->excused == 0 && RULE(BUSY_STAYS))
-        r->excused =
-            r->acked; /* only one command, or a queue of them would stop clients for ever */
-    r->lag_ms += r->is_busy && r->excused != 0 && r->acked == r->excused ? 0 : counted_ms;
+    r->was_busy |= r->is_busy && RULE(BUSY_STAYS);
+    r->lag_ms += counted_ms;
     r->unlinked_ms = r->acked != 0 ? 0 : r->unlinked_ms == 0 ? 1 : r->unlinked_ms + counted_ms;
-    r->keeps_up = has_goal && r->goal != 0 && r->lag_ms < IN_SYNC_ADMIT_MS && r->excused == 0;
+    r->keeps_up = has_goal && r->goal != 0 && r->lag_ms < IN_SYNC_ADMIT_MS;
     if (has_goal) {
         r->goal = end;
         r->lag_ms = 0;
-        r->excused = 0;
+        r->was_busy = false;
     }
 }
 
@@ -156,7 +154,7 @@ static enum in_sync_state
 next_state(enum in_sync_state now, const struct in_sync_replica *r, const struct in_sync_primary *p)
 {
     if ((r->leaves && RULE(LEAVES_FIRST)) || (is_silent(r) && RULE(SILENT_LEAVES)) ||
-        r->lag_ms >= IN_SYNC_DROP_MS)
+        r->lag_ms >= (r->was_busy ? IN_SYNC_BUSY_MS : IN_SYNC_DROP_MS))
         return IN_SYNC_UNLISTED;
     if (now == IN_SYNC_UNLISTED)
         return r->promotable && r->keeps_up ? IN_SYNC_AWAITED : IN_SYNC_UNLISTED;
@@ -165,8 +163,8 @@ next_state(enum in_sync_state now, const struct in_sync_replica *r, const struct
     return gets_later_writes && has_earlier_writes ? IN_SYNC_SYNCED : now;
 }
 
-/* Clients need not wait for a distant replica while a near one is synced. The two limits differ,
- * so that a replica between them does not come and go. */
+/* Clients need not wait for a distant or busy replica while a prompt one is synced. The two limits
+ * for the delay differ, so that a replica between them does not come and go. */
 static bool
 is_spare(const struct in_sync_list *now, const struct in_sync_replica *r,
     const struct in_sync_primary *p)
@@ -175,7 +173,8 @@ is_spare(const struct in_sync_list *now, const struct in_sync_replica *r,
     for (const struct in_sync_replica *x = p->replicas; x < p->replicas + p->count; x++)
         if (in_sync_state_of(now, x->id) == IN_SYNC_SYNCED && x->keeps_up &&
             next_state(IN_SYNC_SYNCED, x, p) == IN_SYNC_SYNCED &&
-            r->delay_ms > x->delay_ms + margins * (x->delay_ms / 2 + SPARE_MARGIN_MS))
+            (r->lag_ms >= IN_SYNC_DROP_MS ||
+                r->delay_ms > x->delay_ms + margins * (x->delay_ms / 2 + SPARE_MARGIN_MS)))
             return true;
     return false;
 }

@@ -23,6 +23,7 @@
 #define IN_SYNC_SILENT_MS 600     /* a replica leaves the list if it is silent for so long, */
 #define IN_SYNC_DROP_MS 2000      /* or if it lags so much, */
 #define IN_SYNC_ADMIT_MS 1000     /* and enters it again when it lags less than this */
+#define IN_SYNC_BUSY_MS 5000      /* it may lag so much if a large or long command holds it up */
 #define IN_SYNC_IDLE_MS 3000      /* a primary is idle after so long without a request for data */
 #define IN_SYNC_STOPPED_MS 120000 /* it then keeps a last replica that has shut down for so long */
 
@@ -80,13 +81,13 @@ struct in_sync_replica {
     bool is_lost;    /* the caller has no connection to it */
     /* ---- as the primary reports them ---- */
     uint64_t acked;    /* as from in_sync_acked_fn */
-    bool is_busy;      /* it receives or runs a large command */
+    bool is_busy;      /* it receives or runs a large or long command */
     int64_t silent_ms; /* since its last input */
     int64_t delay_ms;  /* the usual time from a write to its acknowledgement */
     /* ---- in_sync_observe keeps these; zero at first ---- */
     uint64_t goal; /* where the stream ended lag_ms ago */
     int64_t lag_ms;
-    uint64_t excused; /* `acked` during the first large command on the way to the goal; 0: none */
+    bool was_busy; /* on the way to the goal */
     int64_t unlinked_ms; /* 1 + the time since the first report without a link; 0: it has one */
     bool keeps_up;       /* it has just reached its previous goal within IN_SYNC_ADMIT_MS */
 };

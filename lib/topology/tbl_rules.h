@@ -100,7 +100,7 @@ RULE_ROW(
 RULE_ROW(LEAVES_FIRST, SENTINELS, "a replica leaves the list before it shuts down")
 RULE_ROW(SILENT_LEAVES, SENTINELS, "a silent replica leaves the list sooner than one that lags")
 RULE_ROW(BUSY_STAYS, SENTINELS,
-    "a replica stays listed while it reports progress with one large command")
+    "a replica stays listed for longer while it reports progress with a command")
 RULE_ROW(STOPPED_STAYS, SENTINELS, "an idle primary's last replica stays listed after its shutdown")
 RULE_ROW(SPARE, SENTINELS, "write-quorum auto lists no distant replica beside a near one")
 RULE_ROW(SERVICE_FIRST, SENTINELS, "write-quorum auto waits for no silent node in a cache")

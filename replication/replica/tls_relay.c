@@ -314,6 +314,13 @@ tls_relay_open(struct ev_loop *loop, SSL *ssl, struct tls_socket *own, int socke
     return t;
 }
 
+void
+tls_relay_carry(struct tls_relay *t)
+{
+    if (t && t->peer >= 0)
+        carry(t);
+}
+
 const char *
 tls_relay_fault(const struct tls_relay *t)
 {

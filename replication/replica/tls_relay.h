@@ -28,6 +28,9 @@ typedef void tls_relay_over(void *arg, struct tls_relay *t);
  * `over` may be NULL. Returns NULL without memory or descriptors; then nothing was taken over. */
 struct tls_relay *tls_relay_open(struct ev_loop *loop, SSL *ssl, struct tls_socket *own, int socket,
     int *clear, tls_relay_over *over, void *arg);
+/* Copies what it can now, for an owner in the same process that cannot return to the event loop.
+ * NULL does nothing. */
+void tls_relay_carry(struct tls_relay *t);
 /* The TLS error that either side has found; "": none. After an error the owner reads end of
  * file. */
 const char *tls_relay_fault(const struct tls_relay *t);

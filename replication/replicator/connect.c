@@ -133,13 +133,19 @@ connect_wait(struct connection *c, int events)
 }
 
 ssize_t
+connect_receive_into(struct connection *c, struct buf *to, size_t most)
+{
+    buf_compact(to); /* a replica that lags may never empty it */
+    errno = ENOMEM;
+    ssize_t n = buf_reserve(to, most) ? recv(c->fd, to->data + to->len, most, 0) : -1;
+    to->len += n > 0 ? (size_t)n : 0;
+    return n;
+}
+
+ssize_t
 connect_receive(struct connection *c, size_t most)
 {
-    buf_compact(&c->in); /* a replica that lags may never empty it */
-    errno = ENOMEM;
-    ssize_t n = buf_reserve(&c->in, most) ? recv(c->fd, c->in.data + c->in.len, most, 0) : -1;
-    c->in.len += n > 0 ? (size_t)n : 0;
-    return n;
+    return connect_receive_into(c, &c->in, most);
 }
 
 char *

@@ -49,6 +49,8 @@ bool connect_secure(struct connection *c);
 void connect_wait(struct connection *c, int events);
 /* Appends up to `most` bytes to `in`. Returns what recv does, or -1 with ENOMEM. */
 ssize_t connect_receive(struct connection *c, size_t most);
+/* The same into another buffer, while `in` must not move. */
+ssize_t connect_receive_into(struct connection *c, struct buf *to, size_t most);
 /* The next whole line of `in`, without its end; NULL: there is none yet. Valid until more is
  * received. */
 char *connect_line(struct connection *c);

@@ -320,8 +320,10 @@ run_batch(struct upstream *l, const struct resp_request *q, int n)
     uint64_t from = l->at;
     int i = 0;
     applier_prefetch(&l->applier, q, n);
+    upstream_ahead_begin_batch(l);
     while (i < n && run_command(l, &q[i], (size_t)(l->at - from)))
         i++;
+    upstream_ahead_end_batch(l);
     if (l->link.fd < 0)
         return false; /* the link is closed, and its input is gone */
     resp_parser_restart(&l->parser);

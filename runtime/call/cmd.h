@@ -259,8 +259,7 @@ cmd_step(struct cmd *c, uint64_t steps)
 static inline void
 cmd_progress(const struct cmd *c)
 {
-    atomic_fetch_add_explicit(
-        &c->engine->region->slots[c->engine->slot].progress, 1, memory_order_relaxed);
+    shm_region_progress(c->engine->region);
     if (__builtin_expect(c->engine->region->rest != NULL, 0)) {
         c->engine->exec.long_steps = 0; /* thousands of elements lie between two calls */
         c->engine->region->rest(c->engine->region->rest_arg);

@@ -88,6 +88,27 @@ BOTH(a_replica_stays_listed_through_a_large_value)
     }
 }
 
+static void
+expect_limited_wait_for_transfer(int count, int64_t limit_ms)
+{
+    while (next_seed(count, PERSISTENCE_LOG)) {
+        servers[1].stalled = servers[1].is_busy = true;
+        play_run_ms(WAIT_MS);
+        expect_writes();
+        EXPECT(writes.pause < (limit_ms + 1000) * MS, "the pause is too long");
+    }
+}
+
+BOTH(an_endless_transfer_to_the_last_replica_pauses_writes_for_a_limited_time)
+{
+    expect_limited_wait_for_transfer(2, IN_SYNC_BUSY_MS);
+}
+
+BOTH(a_transfer_gets_no_more_time_beside_a_prompt_replica)
+{
+    expect_limited_wait_for_transfer(3, IN_SYNC_DROP_MS);
+}
+
 BOTH(a_distant_replica_is_listed_only_without_the_near_one)
 {
     while (next_seed(3, PERSISTENCE_LOG)) {

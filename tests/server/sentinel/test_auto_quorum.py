@@ -6,6 +6,7 @@ import os
 import shutil
 import signal
 import sys
+import tempfile
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
@@ -13,6 +14,7 @@ import cluster  # noqa: E402
 import cluster_nodes  # noqa: E402
 import exporting  # noqa: E402
 import harness  # noqa: E402
+import tls_parts  # noqa: E402
 from managed import state  # noqa: E402
 from replica_group import Member, follows, freeze  # noqa: E402
 from sentinels import NAME, Sentinel  # noqa: E402
@@ -21,6 +23,8 @@ from successor import TOOK_OVER  # noqa: E402
 AUTO = "save 3600 1", "busy-reply-threshold 300"
 READS_FOR_EVER = "redis.call('get', KEYS[1]) while true do end"
 SHORT_S = 2  # below the limit for lag, with room for a busy machine
+LONG_S = 0.8  # more than the silence that drops a replica
+LONG_MEMBERS = 50000
 
 
 def facts(member):
@@ -104,6 +108,76 @@ def a_large_value_and_a_save_keep_the_replica_listed(sentinel, primary, replica)
         assert member.command("SAVE") == "OK"
     assert primary.command("DEL", "large") == 1
     assert "no longer in sync" not in sentinel.log()[since:]
+
+
+def write_for_long(primary):
+    """Returns while the replica still runs that write, whose request is small."""
+    members = [word for n in range(LONG_MEMBERS) for word in (n, n)]
+    assert primary.command("ZADD", "{long}source", *members) in (0, LONG_MEMBERS)
+    sources = 8
+    with primary.connect() as c:
+        while True:
+            assert c.command("DEL", "{long}sum") in (0, 1) and c.command("WAIT", 1, 0) == 1
+            began = time.monotonic()
+            got = c.command("ZUNIONSTORE", "{long}sum", sources, *["{long}source"] * sources)
+            assert got == LONG_MEMBERS
+            if time.monotonic() - began > LONG_S:
+                return
+            sources *= 2
+
+
+def a_long_write_delays_no_other_write(primary, replica):
+    write_for_long(primary)
+    with primary.connect() as c:
+        assert c.command("SET", "other", 0) == "OK"
+        assert c.command("WAIT", 1, 1) == 0, "the write has waited for the long one"
+        count = 0
+        while count == 0 or c.command("WAIT", 1, 20) == 0:
+            count += 1
+            assert c.command("INCR", "other") == count
+            assert primary.info()["write_quorum_copies"] == "2"
+    with replica.connect() as c:
+        c.command("READONLY")  # for a cluster
+        assert c.command("GET", "other") == b"%d" % count
+        assert c.command("ZCARD", "{long}sum") == LONG_MEMBERS
+
+
+def a_failover_finishes_a_long_write():
+    with pair() as (_, primary, replica):
+        in_sync(primary, replica)
+        write_for_long(primary)
+        assert primary.command("SET", "other", "acknowledged") == "OK"
+        primary.kill()
+        harness.wait_for("a write", lambda: ask(replica, "SET", "k", 1) == "OK", 60)
+        assert replica.command("GET", "other") == b"acknowledged"
+        assert replica.command("ZCARD", "{long}sum") == LONG_MEMBERS
+
+
+class TlsNode(cluster.Node):
+    def __init__(self, ca):
+        super().__init__("--tls-cluster", "yes", "--tls-replication", "yes")
+        self.ca, self.context = ca, ca.context("client")
+
+    def arguments(self):
+        program, *options = super().arguments()
+        options[options.index("--port") + 1] = "0"
+        return [program, *options, *self.ca.options(self.port)]
+
+    def open_connection(self, **more):
+        return tls_parts.Connection(self.port, self.context, **more)
+
+
+def a_long_write_delays_no_other_write_over_tls():
+    with tempfile.TemporaryDirectory(prefix="kvstash-test-") as folder:
+        ca = tls_parts.Authority(folder + "/ca")
+        for name in "server", "client":
+            ca.issue(name)
+        with cluster_nodes.started(2, lambda: TlsNode(ca)) as (primary, replica):
+            assert primary.ask("CLUSTER", "ADDSLOTSRANGE", 0, cluster.SLOTS - 1) == "OK"
+            harness.wait_for("a write", lambda: primary.command("SET", "k", 0) == "OK")
+            cluster_nodes.follow(replica, primary)
+            in_sync(primary, replica)
+            a_long_write_delays_no_other_write(primary, replica)
 
 
 def a_lost_replica_pauses_writes_briefly(primary, replica):
@@ -258,6 +332,7 @@ def main():
         for command in "EVAL_RO", "EVAL":  # in a process of its own; in a worker
             harness.case(a_script_on_the_replica_delays_no_write, primary, replica, command)
         harness.case(a_large_value_and_a_save_keep_the_replica_listed, sentinel, primary, replica)
+        harness.case(a_long_write_delays_no_other_write, primary, replica)
         harness.case(a_lost_replica_pauses_writes_briefly, primary, replica)
         harness.case(a_restarted_replica_is_ready_only_in_sync, primary, replica)
         harness.case(a_copied_directory_gets_its_own_id, primary, replica)
@@ -265,6 +340,8 @@ def main():
         primary.start()
         in_sync(primary, replica)
         harness.case(a_replica_that_loses_its_input_is_not_in_sync, sentinel, replica, primary)
+    harness.case(a_failover_finishes_a_long_write)
+    harness.case(a_long_write_delays_no_other_write_over_tls)
     harness.case(with_in_sync_an_emptied_primary_takes_no_write)
     harness.case(a_planned_failover_promotes_a_standby)
     harness.case(the_only_copy_goes_on_with_the_default_log)

@@ -98,19 +98,18 @@ Test(in_sync, two_seconds_of_lag_drop_a_replica_that_answers)
     cr_expect_eq(report(900, 950, 200), IN_SYNC_UNLISTED);
 }
 
-Test(in_sync, one_large_command_is_excused_but_no_queue_of_them)
+Test(in_sync, a_busy_replica_may_lag_for_longer_but_not_for_ever)
 {
     cr_assert(in_sync_read(&list, A " " B, A " " B));
     report(90, 1000, 200);
-    replica.is_busy = true;
-    for (int ms = 0; ms < 5 * IN_SYNC_DROP_MS; ms += 200)
+    for (int ms = 200; ms < IN_SYNC_BUSY_MS; ms += 200) {
+        replica.is_busy = ms < IN_SYNC_DROP_MS; /* later it runs the writes behind that command */
         cr_expect_eq(report(100, 1000, 200), IN_SYNC_SYNCED);
-    for (int ms = 200; ms < IN_SYNC_DROP_MS; ms += 200)
-        cr_expect_eq(report(200, 1000, 200), IN_SYNC_SYNCED);
-    cr_expect_eq(report(200, 1000, 200), IN_SYNC_UNLISTED);
-    report(1000, 2000, 200);
-    report(1000, 2000, 5000);
-    cr_expect_eq(report(2000, 3000, 200), IN_SYNC_UNLISTED, "it is admitted although it is behind");
+    }
+    replica.is_busy = true;
+    cr_expect_eq(report(100, 1000, 200), IN_SYNC_UNLISTED);
+    cr_expect_eq(report(1000, 2000, 200), IN_SYNC_UNLISTED, "it is admitted although it is behind");
+    cr_expect(!replica.was_busy, "it may lag for longer after it has caught up");
 }
 
 Test(in_sync, a_closed_link_drops_a_replica_after_a_while_or_if_it_is_gone)
