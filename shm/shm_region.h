@@ -170,12 +170,25 @@ shm_region_shard(const struct shm_region *r, uint64_t position)
 /* Tells who watches for stuck processes that this one goes on. Called by everything that may take long under a lock, at
  * each bounded piece of it: a process that holds up others and does not move for worker-timeout is killed. */
 static inline void
+shm_region_progress_sampled(const struct shm_region *r, unsigned every)
+{
+    if (!r->progress)
+        return;
+    const uint64_t count = atomic_load_explicit(r->progress, memory_order_relaxed) + 1;
+    atomic_store_explicit(r->progress, count, memory_order_relaxed); /* its only writer is this thread */
+    if (__builtin_expect(count % every == 0 && r->on_progress != NULL, 0))
+        r->on_progress(r->on_progress_arg);
+}
+static inline void
 shm_region_progress(const struct shm_region *r)
 {
-    if (r->progress) /* its only writer is this thread */
-        atomic_store_explicit(r->progress, atomic_load_explicit(r->progress, memory_order_relaxed) + 1, memory_order_relaxed);
-    if (__builtin_expect(r->on_progress != NULL, 0))
-        r->on_progress(r->on_progress_arg);
+    shm_region_progress_sampled(r, 1);
+}
+/* The same for pieces of some nanoseconds, which each usual write has: on_progress would cost more than they do. */
+static inline void
+shm_region_small_progress(const struct shm_region *r)
+{
+    shm_region_progress_sampled(r, 256);
 }
 /* The same at the beginning of a step that only reads: others may get the caller's locks here (long/long_read.h), so
  * it holds nothing but pointers into values that are marked. */

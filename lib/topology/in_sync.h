@@ -87,7 +87,7 @@ struct in_sync_replica {
     /* ---- in_sync_observe keeps these; zero at first ---- */
     uint64_t goal; /* where the stream ended lag_ms ago */
     int64_t lag_ms;
-    bool was_busy; /* on the way to the goal */
+    bool was_busy;       /* on the way to the goal */
     int64_t unlinked_ms; /* 1 + the time since the first report without a link; 0: it has one */
     bool keeps_up;       /* it has just reached its previous goal within IN_SYNC_ADMIT_MS */
 };

@@ -24,11 +24,12 @@
 #include "replication/replica/managed.h"
 #include "replication/replica/tls_relay.h"
 #include "replication/replicator/peer_request.h"
+#include "runtime/exec/write_hold.h"
 #include "runtime/server/order.h"
 
 #define LARGE_BYTES (256u << 10)
 #define BUSY_REPEAT_NS 100000000
-#define BLOCKED_NS 10000000        /* a usual command, or wait for a lock, is over by then */
+#define BLOCKED_NS 10000000 /* a usual command, or wait for a lock, is over by then */
 #define TRY_NS 1000000
 #define AHEAD_BYTES (64u << 20)    /* beyond this, the replica lags */
 #define RECEIVE_BYTES (256u << 10) /* in each try, which come a millisecond apart */
@@ -78,8 +79,9 @@ has_list(const struct upstream *l)
 static bool
 read_ahead(struct upstream *l, struct buf *to, uint64_t from)
 {
-    if (l->spool.is_open || from + buf_pending(to) - l->at >= AHEAD_BYTES ||
-        order_is_open(order_of(l->r->engine.control, ORDER_HOLD)))
+    const struct engine *e = &l->r->engine;
+    if (l->spool.is_open || from + buf_pending(to) - l->at >= AHEAD_BYTES || write_hold_is_on(e) ||
+        order_is_open(order_of(e->control, ORDER_HOLD)))
         return false;
     if (!upstream_is_ahead(l) && !replace_completeness(l, 1, VOTES_COMPLETE_AHEAD))
         return false;
@@ -102,14 +104,21 @@ report_busy(struct upstream *l, int64_t now_ns)
     report(l, "kvstash-busy", l->sh->applied);
 }
 
-/* A wait for memory or for CLIENT PAUSE is meant to slow the primary's writers. */
-void
-upstream_ahead_read(struct upstream *l, bool has_advanced)
+/* Has the command at l->at held up the stream for longer than usual, in all its tries? */
+static bool
+is_due(struct upstream *l, int64_t now_ns)
 {
-    const int64_t now_ns = clock_ns();
-    if (has_advanced || l->blocked_ns == 0)
-        l->blocked_ns = now_ns;
-    if (now_ns - l->blocked_ns >= BLOCKED_NS && l->applier.waits_for_lock && has_list(l))
+    if (l->slow.due_ns == 0 || l->slow.at != l->at)
+        l->slow = (struct slow_command){
+            .at = l->at, .due_ns = now_ns + BLOCKED_NS, .was_received = l->at < l->told_received};
+    return now_ns >= l->slow.due_ns;
+}
+
+/* A wait for the cooler or for CLIENT PAUSE is meant to slow the primary's writers. */
+void
+upstream_ahead_read(struct upstream *l)
+{
+    if (is_due(l, clock_ns()) && l->applier.waits_for_lock && has_list(l))
         read_ahead(l, &l->link.in, l->at);
 }
 
@@ -119,19 +128,15 @@ static void
 attend_to_link(void *arg)
 {
     struct upstream *l = arg;
-    struct running_command *c = &l->running;
     const int64_t now_ns = clock_ns();
-    if (c->due_ns == 0 || c->at != l->at)
-        *c = (struct running_command){
-            .at = l->at, .due_ns = now_ns + BLOCKED_NS, .was_received = l->at < l->told_received};
-    if (now_ns < c->due_ns)
+    if (!is_due(l, now_ns))
         return;
     const int saved_errno = errno;
-    c->due_ns = now_ns + TRY_NS;
+    l->slow.due_ns = now_ns + TRY_NS;
     tls_relay_carry(l->link.tls);
     /* A report of received input ends the primary's note that the replica is busy. */
-    const bool has_reported =
-        !c->was_received && read_ahead(l, &l->after_batch, l->batch_input_end);
+    const bool has_reported = !l->slow.was_received &&
+        read_ahead(l, &l->after_batch, l->batch_input_end);
     if (has_reported || now_ns - l->told_busy_ns >= BUSY_REPEAT_NS)
         report_busy(l, now_ns);
     tls_relay_carry(l->link.tls);
@@ -143,7 +148,6 @@ upstream_ahead_begin_batch(struct upstream *l)
 {
     struct shm_region *region = l->r->engine.region;
     l->batch_input_end = received_offset(l);
-    l->running.due_ns = 0;
     region->on_progress = has_list(l) ? attend_to_link : NULL;
     region->on_progress_arg = l;
 }
@@ -163,7 +167,7 @@ upstream_ahead_end_batch(struct upstream *l)
 void
 upstream_ahead_catch_up(struct upstream *l)
 {
-    l->blocked_ns = 0;
+    l->slow.due_ns = 0;
     if (upstream_is_ahead(l))
         replace_completeness(l, VOTES_COMPLETE_AHEAD, 1);
     if (received_offset(l) - l->sh->applied >= LARGE_BYTES && has_list(l) &&
@@ -174,7 +178,7 @@ upstream_ahead_catch_up(struct upstream *l)
 void
 upstream_ahead_drop(struct upstream *l)
 {
-    l->blocked_ns = 0;
+    l->slow.due_ns = 0;
     l->told_received = 0;
     l->r->engine.region->on_progress = NULL;
     buf_clear(&l->after_batch, 0);

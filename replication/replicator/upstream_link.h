@@ -57,22 +57,21 @@ struct upstream {
     bool changed_group;              /* the data may be from another group than the primary's */
     struct oom_resync oom;           /* the stream has found no memory */
     /* ---- upstream_ahead.c ---- */
-    int64_t blocked_ns;     /* since when the next command waits; 0: it does not */
-    uint64_t told_received; /* the last REPLCONF kvstash-received */
-    int64_t told_busy_ns;   /* the last REPLCONF kvstash-busy */
+    uint64_t told_received;   /* the last REPLCONF kvstash-received */
+    int64_t told_busy_ns;     /* the last REPLCONF kvstash-busy */
     uint64_t batch_input_end; /* the offset at which link.in ends, while a batch runs */
     struct buf after_batch;   /* received since that batch began */
-    struct running_command {
-        uint64_t at; /* its offset */
-        int64_t due_ns;  /* of its next look at the link; 0: it has reported no progress yet */
-        bool was_received; /* the primary knew that the replica had it before it began */
-    } running;
+    struct slow_command {     /* the last one that has waited, or reported progress */
+        uint64_t at;          /* its offset */
+        int64_t due_ns;       /* of its next look at the link; 0: there is no such command */
+        bool was_received;    /* the replica had acknowledged it before its first try */
+    } slow;
 };
 
 /* ---- upstream_ahead.c ---- */
 
-/* The stream stops for now with input left. has_advanced: a command has run in this turn. */
-void upstream_ahead_read(struct upstream *l, bool has_advanced);
+/* The stream stops for now with input left. */
+void upstream_ahead_read(struct upstream *l);
 /* Commands of link.in run between these two calls, and l->at is the offset of the running one. The
  * second call adds to link.in what has arrived meanwhile. */
 void upstream_ahead_begin_batch(struct upstream *l);

@@ -371,6 +371,6 @@ upstream_stream_run(struct upstream *l)
     }
     if (l->link.fd < 0)
         return;
-    upstream_ahead_read(l, l->at != from);
+    upstream_ahead_read(l);
     upstream_resume_soon(l);
 }

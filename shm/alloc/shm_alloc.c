@@ -279,7 +279,7 @@ static shm_off
 alloc_class(struct shm_tx *tx, unsigned shard, unsigned class)
 {
     xassert(tx->active && shm_tx_holds(tx, shard));
-    shm_region_progress(tx->region);
+    shm_region_small_progress(tx->region);
     if (tx->want != SHM_WANT_NOTHING) /* what failed first says what becomes of the transaction */
         return 0;
     if (__builtin_expect(tx->region->shards[shard].room[class] == 0, 0))
@@ -609,7 +609,7 @@ free_block(struct shm_tx *tx, shm_off block)
     uint32_t size = m->class == SHM_CLASS_MIXED ? shm_mixed_free(tx, block) : clear_bit(tx, span, block);
     if (size == 0)
         return false;
-    shm_region_progress(r); /* a transaction may free millions, one after the other */
+    shm_region_small_progress(r); /* a transaction may free millions, one after the other */
     tx->used_delta[m->owner] -= size;
     tx->resized = true;
     return m->used > 0 || is_kept(s, span, m) || give_back(tx, s, span, m);

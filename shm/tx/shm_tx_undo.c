@@ -243,7 +243,7 @@ note_piece(struct shm_tx *tx, char *p, size_t n)
     uint64_t padded = (n + 7) / 8 * 8, header = shm_undo_header(shm_off_of(tx->region, p), n);
     if (shm_tx_is_fresh(tx, p))
         return true;
-    shm_region_progress(tx->region);
+    shm_region_small_progress(tx->region);
     if (tx->undo_end + padded + 8 > SHM_UNDO_FIXED) {
         enum note_need need = prepare_chained(tx, header, padded);
         if (need != NOTE_WRITE)

@@ -111,7 +111,7 @@ def a_large_value_and_a_save_keep_the_replica_listed(sentinel, primary, replica)
 
 
 def write_for_long(primary):
-    """Returns while the replica still runs that write, whose request is small."""
+    """Returns the words of that small request, while the replica still runs it."""
     members = [word for n in range(LONG_MEMBERS) for word in (n, n)]
     assert primary.command("ZADD", "{long}source", *members) in (0, LONG_MEMBERS)
     sources = 8
@@ -119,10 +119,10 @@ def write_for_long(primary):
         while True:
             assert c.command("DEL", "{long}sum") in (0, 1) and c.command("WAIT", 1, 0) == 1
             began = time.monotonic()
-            got = c.command("ZUNIONSTORE", "{long}sum", sources, *["{long}source"] * sources)
-            assert got == LONG_MEMBERS
+            words = "ZUNIONSTORE", "{long}sum", sources, *["{long}source"] * sources
+            assert c.command(*words) == LONG_MEMBERS
             if time.monotonic() - began > LONG_S:
-                return
+                return words
             sources *= 2
 
 
@@ -142,11 +142,27 @@ def a_long_write_delays_no_other_write(primary, replica):
         assert c.command("ZCARD", "{long}sum") == LONG_MEMBERS
 
 
+def long_writes_in_a_row_keep_the_replica_listed(sentinel, primary):
+    """The primary runs both at once, so the replica acknowledges the second during the first."""
+    name, _, *sources = write_for_long(primary)
+    since = len(sentinel.log())
+    with primary.connect() as a, primary.connect() as b:
+        assert a.command("SET", "other", 0) == "OK" and a.command("WAIT", 1, 0) == 1
+        a.send(name, "{long}a", *sources)
+        b.send(name, "{long}b", *sources)
+        assert a.read() == b.read() == LONG_MEMBERS
+        for n in range(2):  # the second one waits for both long writes
+            assert a.command("SET", "other", n) == "OK" and a.command("WAIT", 1, 0) == 1
+    assert "no longer in sync" not in sentinel.log()[since:]
+
+
 def a_failover_finishes_a_long_write():
     with pair() as (_, primary, replica):
         in_sync(primary, replica)
         write_for_long(primary)
-        assert primary.command("SET", "other", "acknowledged") == "OK"
+        with primary.connect() as c:
+            assert c.command("SET", "other", "acknowledged") == "OK"
+            assert c.command("WAIT", 1, 1) == 0, "the replica has finished already"
         primary.kill()
         harness.wait_for("a write", lambda: ask(replica, "SET", "k", 1) == "OK", 60)
         assert replica.command("GET", "other") == b"acknowledged"
@@ -333,6 +349,7 @@ def main():
             harness.case(a_script_on_the_replica_delays_no_write, primary, replica, command)
         harness.case(a_large_value_and_a_save_keep_the_replica_listed, sentinel, primary, replica)
         harness.case(a_long_write_delays_no_other_write, primary, replica)
+        harness.case(long_writes_in_a_row_keep_the_replica_listed, sentinel, primary)
         harness.case(a_lost_replica_pauses_writes_briefly, primary, replica)
         harness.case(a_restarted_replica_is_ready_only_in_sync, primary, replica)
         harness.case(a_copied_directory_gets_its_own_id, primary, replica)
