@@ -50,15 +50,29 @@ struct import {
 
 /* ---- the run -------------------------------------------------------------------------------------------------------------------- */
 
-/* Does a command of a log give its key a time that has passed? Logs have points in time only. */
+static bool
+is_past(const struct resp_arg *word)
+{
+    int64_t ms;
+    return decimal_read(word->data, word->len, &ms) && ms <= clock_wall_ms();
+}
+
+/* Does a command of a log give its keys, or their fields, a time that has passed? Logs have points in time only. */
 static bool
 is_late(const struct item *item)
 {
-    int64_t ms;
-    int at = item->argc == 3 && item_word_is(&item->argv[0], "PEXPIREAT") ? 2 : 0;
-    for (int i = 3; i + 1 < item->argc && at == 0 && item_word_is(&item->argv[0], "SET"); i++)
-        at = item_word_is(&item->argv[i], "PXAT") ? i + 1 : 0;
-    return at > 0 && decimal_read(item->argv[at].data, item->argv[at].len, &ms) && ms <= clock_wall_ms();
+    const struct resp_arg *name = item->argv;
+    if (item->argc < 3)
+        return false;
+    if (item_word_is(name, "PEXPIREAT") || item_word_is(name, "HPEXPIREAT") || item_word_is(name, "SPEXPIREAT"))
+        return is_past(&item->argv[2]);
+    if (item_word_is(name, "RESTORE"))
+        return !item_word_is(&item->argv[2], "0") && is_past(&item->argv[2]);
+    const bool has_option = item_word_is(name, "SET") || item_word_is(name, "HSETEX") || item_word_is(name, "MSETEX");
+    for (int i = 2; has_option && i + 1 < item->argc; i++)
+        if (item_word_is(&item->argv[i], "PXAT") && is_past(&item->argv[i + 1]))
+            return true;
+    return false;
 }
 
 static void
@@ -80,6 +94,16 @@ discards_key(const struct item *item)
     return replaces || item_word_is(&item->argv[0], "DEL") || item_word_is(&item->argv[0], "UNLINK");
 }
 
+/* Any argument may be a key, as in SUNIONSTORE. */
+static bool
+names_expired(const struct import *m, const struct item *item)
+{
+    bool names = m->expired.has_failed;
+    for (int i = 1; i < item->argc && !names && key_set_count(&m->expired) > 0; i++)
+        names = key_set_has(&m->expired, item->db, item->argv[i]);
+    return names;
+}
+
 /* The server has deleted an expired key at once, but the log's writer still had it. */
 static void
 follow_expiries(struct import *m, const struct item *item)
@@ -89,9 +113,12 @@ follow_expiries(struct import *m, const struct item *item)
     if (discards_key(item))
         key_set_remove(&m->expired, item->db, item->argv[1]);
     else
-        m->late += m->expired.has_failed || key_set_has(&m->expired, item->db, item->argv[1]);
-    if (is_late(item))
-        note_expired(m, item->db, item->argv[1]);
+        m->late += names_expired(m, item);
+    if (!is_late(item))
+        return;
+    const bool has_pairs = item_word_is(item->argv, "MSETEX"); /* after their number; its options count as keys too */
+    for (int i = has_pairs ? 2 : 1; i < (has_pairs ? item->argc : 2); i += 2)
+        note_expired(m, item->db, item->argv[i]);
 }
 
 bool

@@ -357,6 +357,10 @@ def passed_times(server, top):
     for options in ["xx"], ["KEEPTTL", "GET"], ["PXAT", "4102444800000", "XX"]:
         write_log(path, [["SET", "a", "1", "PXAT", "1"], ["SET", "a", "2", *options]])
         assert "1 commands came after" in run(server, "import", path, status=1)
+    for expires in (["PEXPIREAT", "a", "1", "NX"], ["HPEXPIREAT", "a", "1", "FIELDS", "1", "f"], ["RESTORE", "a", "1", "x", "ABSTTL"],
+                    ["HSETEX", "a", "PXAT", "1", "FIELDS", "1", "f", "v"], ["MSETEX", "2", "c", "1", "a", "1", "PXAT", "1"]):
+        write_log(path, [expires, ["SUNIONSTORE", "out", "a"]])
+        assert "1 commands came after" in run(server, "import", path, status=1), expires
 
 
 def cluster(top):
