@@ -301,7 +301,11 @@ takes_kind(struct move_side *to, const struct kind *k, struct move_payload *room
             payload, import_text("ABSTTL")});
     pthread_mutex_unlock(&server->turn);
     const bool ok = reply && reply->type != RESP_ERROR;
-    if (reply && !ok)
+    if (reply && !ok && strncmp(reply->text, "ERR ", 4) != 0) /* such as OOM or MISCONF */
+        restore_servers_fail(&to->servers,
+            "%s refuses a trial write: %.300s. Let it take writes, and run the tool again",
+            server->name, reply->text);
+    else if (reply && !ok)
         restore_servers_fail(&to->servers,
             "%s cannot take values such as '%s' (%s): %.300s. Use a target that has this type, or "
             "delete these keys",

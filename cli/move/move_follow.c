@@ -255,6 +255,15 @@ take_stream(struct move_follow *f, unsigned shard)
     return true;
 }
 
+static bool
+has_reached_ends(const struct move_follow *f)
+{
+    for (unsigned i = 0; i < move_side_count(f->from); i++)
+        if (f->stream[i].at.offset < f->stream[i].end)
+            return false;
+    return true;
+}
+
 /* ---- 3. values ------------------------------------------------------------------------------- */
 
 /* DUMP leaves out the rules of a time series, and no stream names their destinations. */
@@ -330,11 +339,9 @@ static void
 note_progress(struct move_follow *f)
 {
     bool has_reached_goal = true;
-    f->is_caught_up = true;
-    for (unsigned i = 0; i < move_side_count(f->from); i++) {
-        f->is_caught_up &= f->stream[i].at.offset >= f->stream[i].end;
+    f->is_caught_up = has_reached_ends(f);
+    for (unsigned i = 0; i < move_side_count(f->from); i++)
         has_reached_goal &= f->stream[i].at.offset >= f->stream[i].goal;
-    }
     if (has_reached_goal) {
         f->record.time_ms = f->lacks_rules ? f->record.time_ms : f->goal_ms;
         f->goal_ms = 0;
@@ -380,6 +387,24 @@ drain(struct move_follow *f)
     return false;
 }
 
+/* A survey costs round trips to the source, so one serves for several batches. Keys that are
+ * followed by value, and a switch, need a new one for each batch. */
+static bool
+take_streams(struct move_follow *f, bool was_by_command)
+{
+    const int64_t until_ms = clock_ms() + STORE_MS;
+    for (;;) {
+        for (unsigned i = 0; i < move_side_count(f->from); i++)
+            if (!take_stream(f, i))
+                return commit_before_fault(f);
+        if (has_reached_ends(f) || !was_by_command || !is_by_command(f) || f->pause_ends_ms != 0 ||
+            key_set_count(&f->unread) > 0 || f->unread.has_failed || clock_ms() >= until_ms)
+            return true;
+        if (!commit(f, false) || !move_may_go_on(f->fault))
+            return false;
+    }
+}
+
 bool
 move_follow_round(struct move_follow *f)
 {
@@ -390,11 +415,8 @@ move_follow_round(struct move_follow *f)
         return false;
     if (!survey(f))
         return drain(f);
-    if (!check_rules(f))
+    if (!check_rules(f) || !take_streams(f, was_by_command))
         return false;
-    for (unsigned i = 0; i < move_side_count(f->from); i++)
-        if (!take_stream(f, i))
-            return commit_before_fault(f);
     note_progress(f);
     if (!copy_unread(f))
         return false;

@@ -2,7 +2,8 @@
  *
  * A round
  *     1. asks each source primary where its stream ends, and then which slots it has (move_slots.h)
- *     2. turns the commands up to there into writes (move_command.h), or as many as fit a batch
+ *     2. turns the commands up to there into writes (move_command.h), for up to a second; it
+ *        commits each full batch
  *     3. reads the keys and libraries that are followed by value
  *     4. commits the batch with the new positions (move_batch.h).
  *

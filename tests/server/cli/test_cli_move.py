@@ -34,6 +34,28 @@ def there_and_back(old, new):
         assert not [(k, filled[k], found.get(k)) for k in filled if filled[k] != found.get(k)][:1]
 
 
+def a_backlog_takes_few_round_trips():
+    """Their number limits the rate of writes that a distant site can follow."""
+    with moving.single() as old, moving.single() as new, Tool(old, new) as tool:
+        source, target = old.servers[0], new.servers[0]
+        tool.says("following")
+        tool.process.send_signal(signal.SIGSTOP)
+        with source.connect() as c:
+            for _ in range(100):
+                c.pipeline([("INCR", "n")] * 2000)
+        assert source.command("CONFIG", "RESETSTAT") == "OK"
+        tool.process.send_signal(signal.SIGCONT)
+        harness.wait_for("all writes", lambda: target.command("GET", "n") == b"200000")
+        calls = source.info("commandstats")["cmdstat_info"]
+        assert int(re.match(r"calls=(\d+)", calls)[1]) < 30, calls
+
+
+def a_full_target_is_not_said_to_lack_a_type():
+    with moving.single() as old, moving.single("redis-server", "--maxmemory", "1") as new:
+        assert old.ask("SET", "k", 1) == "OK"
+        moving.run(old, new, "--ignore-memory", status=1, says="refuses a trial write: OOM")
+
+
 def redis_and_group():
     with moving.single(moving.peer("REDIS88")) as old, moving.group() as new:
         there_and_back(old, new)
@@ -339,6 +361,8 @@ def tls_and_logins():
 def main():
     wanted = set(sys.argv[1:])
     for case in (
+        a_backlog_takes_few_round_trips,
+        a_full_target_is_not_said_to_lack_a_type,
         redis_and_group,
         fields_that_expire,
         a_valkey_that_refuses_to_hear_a_version,
