@@ -202,11 +202,12 @@ from_log(struct boot_choice *c, const struct boot_facts *f, const char *why)
 }
 
 /* May another program, such as Redis with appendonly yes, have written the log after the snapshot? Its files tell no position, and a
- * copy changes their times. So the operator must choose. */
+ * copy changes their times. So the operator must choose. A snapshot without a write is left by a package's first start. */
 static bool
 may_be_later_foreign_log(const struct survey_file *log, const struct survey_file *rdb)
 {
-    return log->there && !log->why[0] && (!log->ours || log->continued) && rdb->there && (!rdb->ours || log->written_ns > rdb->written_ns);
+    return log->there && !log->why[0] && (!log->ours || log->continued) && rdb->there &&
+        (!rdb->ours || rdb->ticket == 0 || log->written_ns > rdb->written_ns);
 }
 
 static void

@@ -299,6 +299,18 @@ def later_log_of_redis_is_not_passed_over():
         assert restarted(server) == "logged"
 
 
+def unused_server_does_not_pass_over_an_older_log_of_redis():
+    with default_server() as server, harness.Redis("--appendonly", "yes") as redis:
+        put(redis, "logged")
+        server.stop()
+        shutil.copytree(redis.dir + "/appendonlydir", server.dir + "/appendonlydir")
+        with contextlib.suppress(AssertionError):
+            server.start()
+        assert server.wait_end() != 0 and "set appendonly yes" in server.read_log()
+        os.unlink(server.dir + "/dump.rdb")
+        assert restarted(server) == "logged"
+
+
 def tool_that_sets_only_what_differs_gets_its_log():
     with default_server() as server:
         for name, value in ("appendonly", "yes"), ("save", ""):
@@ -363,6 +375,7 @@ def main():
                  spoiled_log_does_not_beat_the_snapshot, copy_of_the_last_snapshot_is_kept,
                  save_removes_deleted_values_from_the_log, lone_log_does_not_return_for_ever,
                  log_that_cannot_run_names_the_way_out, later_log_of_redis_is_not_passed_over,
+                 unused_server_does_not_pass_over_an_older_log_of_redis,
                  copy_of_the_directory_restores_its_newest_data,
                  tool_that_sets_only_what_differs_gets_its_log):
         harness.case(case)
