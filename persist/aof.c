@@ -202,6 +202,7 @@ aof_use_tail(struct aof *a, const struct aof_tail *tail)
         close(a->tail.fd); /* synced, or given up */
     a->tail = *tail;
     a->end = tail->offset;
+    atomic_store(&a->by_default.written_back, tail->offset);
     a->merge.second = 0; /* each increment begins with its time */
     atomic_store(&a->broken, false);
 }
@@ -272,7 +273,8 @@ int
 aof_work_sync(struct aof *a, const char *what)
 {
     atomic_store(&a->p->shared->sync_is_open, 1);
-    a->dir.spoiled = fdatasync(a->tail.fd) != 0;
+    errno = aof_default_sync(a, a->tail.fd);
+    a->dir.spoiled = errno != 0;
     atomic_store(&a->p->shared->sync_is_open, a->dir.spoiled);
     return a->dir.spoiled ? aof_dir_fail(&a->dir, what, &a->tail) : aof_work_check(a);
 }
@@ -627,7 +629,8 @@ static void
 then_closed(struct aof *a, int error)
 {
     struct persist_sh *s = a->p->shared;
-    a->closing = a->pausing = false;
+    a->closing = false;
+    a->pausing = false;
     if (a->dir.spoiled && a->ends) { /* the region is about to go, so the data need another file */
         aof_give_up_tail(a, error, a->dir.why);
         return;

@@ -8,8 +8,10 @@
  * base.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/magic.h>
 #include <sys/param.h>
+#include <sys/stat.h>
 #include <sys/statfs.h>
 
 #include "lib/base/clock.h"
@@ -35,6 +37,7 @@
 #define DOUBLINGS_MAX 6u           /* of the first pause, which lasts a second */
 #define BASE_TIMES 4 /* a pause also lasts so many times as long as the last base took */
 #define DISK_MARGIN_BYTES (16u << 20)
+#define PIECE_BYTES (4u << 20)      /* of the file, that a sync gives to the disk at once */
 #define SMALL_BASE_BYTES (1u << 20) /* such a base costs next to nothing */
 #define BACKUP_NS (10 * SECOND_NS)  /* a job that has sent SAVE may copy the directory meanwhile */
 #define BACKUPS_NS (60 * SECOND_NS) /* further saves delay the base for so long at most */
@@ -290,6 +293,38 @@ aof_default_lacks_room(const struct aof *a, int dir)
             may_exhaust_memory(a, &disk));
 }
 
+/* Nothing can cancel fdatasync, so a shutdown's snapshot would wait behind all that a slow disk
+ * still lacks. So this writes pieces until the rest takes about a second. Returns 0 or an errno. */
+static int
+write_back(struct aof *a, int fd)
+{
+    struct stat file;
+    uint64_t at = atomic_load(&a->by_default.written_back), enough = PIECE_BYTES;
+    while (fstat(fd, &file) == 0 && (uint64_t)file.st_size > at + enough) {
+        const uint64_t end = (uint64_t)file.st_size, bytes = end - at;
+        const int64_t began_ms = clock_ms();
+        for (uint64_t n; at < end; at += n) {
+            n = MIN(end - at, PIECE_BYTES);
+            if (a->pausing)
+                return ECANCELED;
+            if (sync_file_range(fd, (off_t)at, (off_t)n, SYNC_FILE_RANGE_WRITE) != 0)
+                return 0; /* the system lacks this call, or fdatasync fails too */
+            if (sync_file_range(fd, (off_t)at, (off_t)n, SYNC_FILE_RANGE_WAIT_BEFORE) != 0)
+                return errno; /* the kernel reports a failed write only once */
+        }
+        atomic_store(&a->by_default.written_back, at);
+        enough = MAX(PIECE_BYTES, bytes * 1000 / (uint64_t)(clock_ms() - began_ms + 1));
+    }
+    return 0;
+}
+
+int
+aof_default_sync(struct aof *a, int fd)
+{
+    const int error = atomic_load(&a->by_default.is_chosen) ? write_back(a, fd) : 0;
+    return error != 0 || file_sync_data(fd) == 0 ? error : errno;
+}
+
 /* ---- the directory's note, and deletion ------------------------------------------------------ */
 
 static enum last_save_log
@@ -422,6 +457,7 @@ check_running_log(struct aof *a)
 void
 aof_default_turn(struct aof *a)
 {
+    atomic_store(&a->by_default.is_chosen, aof_is_default(a));
     if (a->pausing)
         withdraw_file(a);
     else if (aof_default_is_cut_off(a))

@@ -58,6 +58,8 @@ struct aof_default {
     int64_t outdated_ns;             /* and since when that calls for a new base; 0: it does not */
     uint64_t saves;                  /* how many had begun at that function's last call, */
     int64_t saved_ns;                /* and when it last saw a new one */
+    _Atomic bool is_chosen;          /* aof_is_default, for the threads */
+    _Atomic uint64_t written_back;   /* offset in the tail's file: aof_default_sync goes on there */
     uint64_t base_write_ns;          /* the time of all write commands when the last base ended */
     bool has_looked_for_room;        /* only the writer thread uses it */
     _Atomic uint64_t room_bytes;     /* that the disk must have free; the writer thread looks. 0: any */
@@ -86,7 +88,7 @@ struct aof {
     bool lost;                      /* the file has lost its name, or a part: only a new base helps */
     int64_t fileless_ns;            /* since then replies may wait for a new base; 0: they do not */
     bool closing;                   /* the log is off: what is left is written, then no more */
-    bool pausing;                   /* with closing: nothing is written any more, and the rings are not needed */
+    _Atomic bool pausing;           /* with closing: nothing is written any more, and the rings are not needed */
     bool ends;                      /* it is closed because the server ends, not because it was switched off */
     bool finished;                  /* at the server's end: it was */
     /* groups that are not on the disk, oldest first */
@@ -199,6 +201,8 @@ void aof_default_end_base(struct aof *a);
 /* Before a job that calls aof_default_lacks_room on the thread: the disk is to have room for so many snapshots. */
 void aof_default_plan_room(struct aof *a, unsigned snapshots);
 bool aof_default_lacks_room(const struct aof *a, int dir);
+/* On a thread: syncs the tail's file, with any kind of log. Returns 0 or an errno; ECANCELED: a pause has ended the wait. */
+int aof_default_sync(struct aof *a, int fd);
 /* On the thread, while a first base keeps saves from beginning: notes in the directory that the new log continues its snapshot. */
 void aof_default_note_base(struct aof *a);
 

@@ -486,7 +486,8 @@ begin_check(struct aof *a, bool after_sync)
 static int
 sync_work(struct file_job *job)
 {
-    return file_sync_data(owner_of_sync(job)->sync_tail.fd) == 0 ? 0 : errno;
+    struct aof *a = owner_of_sync(job);
+    return aof_default_sync(a, a->sync_tail.fd);
 }
 
 static void

@@ -3,6 +3,7 @@
 so, and begins again. A start after a crash has a state that the server had, and none that is older
 than the last snapshot."""
 import errno
+import fcntl
 import glob
 import os
 import pathlib
@@ -128,6 +129,23 @@ def hanging_disk():
         last = write(server, 20, 1000)
         assert server.command("SAVE") == "OK"
         assert count_after_crash(server) == last
+
+
+def paused_log_stops_waiting_for_a_slow_disk():
+    """Its backlog would take 30 s, in which not even SIGKILL ends a thread in fdatasync."""
+    with small_disk.slow(512, 3) as disk, harness.Kvstash(
+            "--dir", disk, "--auto-aof-rewrite-percentage", "0", saves=True) as server:
+        await_log(server)
+        last = write(server, 100, 100000)
+        harness.wait_for("the pause", lambda: pause_of(server) != "no")
+        began = time.monotonic()
+        server.kill_everything()
+        with open(disk + "/kvstash.lock", "rb") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+        assert time.monotonic() - began < 5
+        small_disk.limit_rate(disk, 0)
+        server.start()
+        assert int(server.command("GET", "n")) == last
 
 
 def stopped_persister():
@@ -385,6 +403,7 @@ def main():
                  large_values_in_a_small_container, bgsave_fails_although_the_log_is_gone,
                  full_sync_takes_the_room_of_the_log, an_import_leaves_room_for_its_snapshot,
                  bgsave_that_needs_the_room_of_the_log_keeps_its_data,
+                 paused_log_stops_waiting_for_a_slow_disk,
                  unfinished_first_base_gives_its_room_back, files_that_are_being_copied_in_stay):
         try:
             harness.case(case)
