@@ -237,7 +237,8 @@ take_scanned(
     const struct set_key *chosen[MOVE_VALUES_MAX];
     for (size_t i = 0; i < names->count;) {
         size_t count = 0;
-        for (; i < names->count && count < c->allowed; i++) {
+        const size_t allowed = s == c->f->from ? c->allowed : MOVE_VALUES_MAX; /* no values */
+        for (; i < names->count && count < allowed; i++) {
             const struct resp_value *name = &names->child[i];
             keys[count] = (struct set_key){
                 .db = db, .name = {.data = name->text, .len = name->len}};

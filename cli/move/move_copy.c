@@ -98,20 +98,28 @@ needs_flush(const struct move_side *to, unsigned shard)
     return to->shard[shard].keys > 0 || to->shard[shard].has_indexes;
 }
 
-/* Redis checks a command's name and rights when it queues it, and only then its fence. */
+/* Redis checks a command's name and rights when it queues it, and only then its fence or memory. */
 static bool
-allows_flushes(struct move_side *to)
+may_queue(struct move_side *to, unsigned shard, const char *name, const char *const *words)
+{
+    return move_side_tell(to, shard, words) ||
+        (!strstr(to->fault->text, "NOPERM ") && !strstr(to->fault->text, "unknown command")) ||
+        move_fail(to->fault, MOVE_FAULT_FINAL, "%s. The copy needs it: allow %s there",
+            to->fault->text, name);
+}
+
+/* It comes before anything lifts the fence of an earlier move. */
+static bool
+allows_copy(struct move_side *to)
 {
     bool ok = true;
     for (unsigned i = 0; i < move_side_count(to) && ok; i++) {
-        if (!needs_flush(to, i))
-            continue;
         if (!move_side_tell(to, i, RESTORE_WORDS("MULTI")))
             return false;
-        ok = move_side_tell(to, i, RESTORE_WORDS("FLUSHALL", "SYNC")) ||
-            to->fault->kind != MOVE_FAULT_FINAL ||
-            move_fail(to->fault, MOVE_FAULT_FINAL,
-                "%s. The copy must empty it: allow FLUSHALL there", to->fault->text);
+        ok = (!needs_flush(to, i) ||
+                 may_queue(to, i, "FLUSHALL", RESTORE_WORDS("FLUSHALL", "SYNC"))) &&
+            may_queue(to, i, "FUNCTION FLUSH", RESTORE_WORDS("FUNCTION", "FLUSH")) &&
+            may_queue(to, i, "FUNCTION LOAD", RESTORE_WORDS("FUNCTION", "LOAD", ""));
         ok = move_side_tell(to, i, RESTORE_WORDS("DISCARD")) && ok;
     }
     return ok;
@@ -126,8 +134,6 @@ store_copying(struct copy *c)
     if (!move_may_go_on(c->f->fault) || !is_still_empty(c) ||
         (c->verdict->must_not_halve &&
             !(move_check_not_halved(c->f->from, c->to, c->snapshots.keys) && is_large_enough(c))))
-        return false;
-    if (c->to->product != MOVE_KVSTASH && !allows_flushes(c->to))
         return false;
     c->has_begun = true;
     move_fence_warn_of_files(c->to);
@@ -250,7 +256,7 @@ receive_and_load(struct copy *c)
     struct restore_pings pings;
     if (!restore_pings_begin(&pings, servers))
         return move_fail_as(c->f->fault, servers->error);
-    bool ok = receive(c);
+    bool ok = (c->to->product == MOVE_KVSTASH || allows_copy(c->to)) && receive(c);
     if (ok && c->to->product != MOVE_KVSTASH)
         ok = move_check_snapshots(c->to, c->checked) && keep_former(c) && import_snapshots(c);
     restore_pings_end(&pings);

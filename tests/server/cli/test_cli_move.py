@@ -50,6 +50,14 @@ def a_backlog_takes_few_round_trips():
         assert int(re.match(r"calls=(\d+)", calls)[1]) < 30, calls
 
 
+def a_comparison_takes_few_round_trips():
+    with moving.single("redis-server") as old, moving.single() as new:
+        source = old.servers[0]
+        assert source.command("MSET", *range(40000)) == "OK"
+        moving.run(old, new, "--switch", says="none differs")
+        assert int(source.info("stats")["total_reads_processed"]) < 1000
+
+
 def a_full_target_is_not_said_to_lack_a_type():
     with moving.single() as old, moving.single("redis-server", "--maxmemory", "1") as new:
         assert old.ask("SET", "k", 1) == "OK"
@@ -362,6 +370,7 @@ def main():
     wanted = set(sys.argv[1:])
     for case in (
         a_backlog_takes_few_round_trips,
+        a_comparison_takes_few_round_trips,
         a_full_target_is_not_said_to_lack_a_type,
         redis_and_group,
         fields_that_expire,

@@ -196,12 +196,16 @@ def late_extension_across_a_restart():
         assert target.command("DBSIZE") == 201
 
 
-def a_way_back_without_flushall_keeps_the_fence(*options):
+def a_way_back_without_a_command_keeps_the_fence(name, *options):
     with single(REDIS, *options) as old, single() as new:
         source = old.servers[0]
         assert source.command("SET", "a", 1) == "OK"
         moving.run(old, new, "--switch", says="none differs")
-        moving.run(new, old, "--switch", status=1, says="allow FLUSHALL")
+        if not options:
+            assert source.command("ACL", "SETUSER", "default", "-" + name.replace(" ", "|")) == "OK"
+        assert source.command("CONFIG", "RESETSTAT") == "OK"
+        moving.run(new, old, "--switch", status=1, says="allow " + name)
+        assert "cmdstat_config|set" not in source.info("commandstats"), "the fence was lifted"
         assert source.command("INCR", "a").text.startswith("NOREPLICAS")
         assert source.command("GET", "a") == b"1" and new.servers[0].command("INCR", "a") == 2
 
@@ -1057,9 +1061,10 @@ def main():
         (late_extension, None),
         (late_extension, REDIS),
         (late_extension_across_a_restart,),
-        (a_way_back_without_flushall_keeps_the_fence, "--rename-command", "FLUSHALL", ""),
-        (a_way_back_without_flushall_keeps_the_fence,
-         *"--user default on nopass ~* &* +@all -flushall".split()),
+        (a_way_back_without_a_command_keeps_the_fence,
+         "FLUSHALL", "--rename-command", "FLUSHALL", ""),
+        *((a_way_back_without_a_command_keeps_the_fence, name)
+          for name in ("FLUSHALL", "FUNCTION FLUSH", "FUNCTION LOAD")),
         (copies_again_and_keeps,),
         (flushes_leave_half_of_the_keys,),
         (routine_flushes_need_no_copy,),
