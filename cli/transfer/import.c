@@ -112,12 +112,14 @@ follow_expiries(struct import *m, const struct item *item)
         return;
     if (discards_key(item))
         key_set_remove(&m->expired, item->db, item->argv[1]);
-    else
+    else if (!item_word_is(item->argv, "HDEL") && !item_word_is(item->argv, "SREM")) /* as which a log has a field's expiry */
         m->late += names_expired(m, item);
     if (!is_late(item))
         return;
-    const bool has_pairs = item_word_is(item->argv, "MSETEX"); /* after their number; its options count as keys too */
-    for (int i = has_pairs ? 2 : 1; i < (has_pairs ? item->argc : 2); i += 2)
+    int64_t pairs = 0;
+    if (!item_word_is(item->argv, "MSETEX") || !decimal_read(item->argv[1].data, item->argv[1].len, &pairs))
+        note_expired(m, item->db, item->argv[1]);
+    for (int i = 2; pairs > 0 && i < item->argc; i += 2, pairs--)
         note_expired(m, item->db, item->argv[i]);
 }
 
