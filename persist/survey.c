@@ -96,6 +96,7 @@ look_at_rdb(struct survey_file *f, const struct load_file *file)
     }
     rdb_in_close(&in);
     f->looks_whole = item != RDB_IN_WRONG && file->n > RDB_TAIL && (uint8_t)file->bytes[file->n - RDB_TAIL] == RDB_OP_EOF;
+    f->is_empty = item == RDB_IN_END;
     f->group = f->looks_whole ? stated_group(file) : 0;
     f->unpacked |= file->unpacked;
     f->exported = !has_lineage && !has_memory;

@@ -36,6 +36,7 @@ struct survey_file {
     uint64_t fingerprint;    /* of the content of a file in the data directory (dbfile_seen.h); 0: it is absent, or cannot be read */
     bool unpacked;           /* a reader needs a copy of it on the disk (load_file.h) */
     bool looks_whole;        /* it begins and ends as a snapshot does */
+    bool is_empty;           /* a snapshot without keys and libraries */
     bool saved;              /* it is the snapshot that a server of this directory wrote last */
     bool former;             /* such a server left it behind when it saved under another dbfilename */
     /* wall clock, by the file system. When it got its name or its content, whichever was later: no later than that; and when anything about

@@ -202,12 +202,12 @@ from_log(struct boot_choice *c, const struct boot_facts *f, const char *why)
 }
 
 /* May another program, such as Redis with appendonly yes, have written the log after the snapshot? Its files tell no position, and a
- * copy changes their times. So the operator must choose. A snapshot without a write is left by a package's first start. */
+ * copy changes their times. So the operator must choose. A package's first start leaves an empty snapshot, whose time proves nothing. */
 static bool
 may_be_later_foreign_log(const struct survey_file *log, const struct survey_file *rdb)
 {
     return log->there && !log->why[0] && (!log->ours || log->continued) && rdb->there &&
-        (!rdb->ours || rdb->ticket == 0 || log->written_ns > rdb->written_ns);
+        (!rdb->ours || rdb->is_empty || log->written_ns > rdb->written_ns);
 }
 
 static void

@@ -303,6 +303,9 @@ def unused_server_does_not_pass_over_an_older_log_of_redis():
     with default_server() as server, harness.Redis("--appendonly", "yes") as redis:
         put(redis, "logged")
         server.stop()
+        assert restarted(server) is None
+        await_log(server)
+        server.stop()
         shutil.copytree(redis.dir + "/appendonlydir", server.dir + "/appendonlydir")
         with contextlib.suppress(AssertionError):
             server.start()
