@@ -294,15 +294,17 @@ aof_default_lacks_room(const struct aof *a, int dir)
 }
 
 /* Nothing can cancel fdatasync, so a shutdown's snapshot would wait behind all that a slow disk
- * still lacks. So this writes pieces until the rest takes about a second. Returns 0 or an errno. */
+ * still lacks. So this writes pieces until the disk gains on the writers. Returns 0 or an errno. */
 static int
 write_back(struct aof *a, int fd)
 {
     struct stat file;
-    uint64_t at = atomic_load(&a->by_default.written_back), enough = PIECE_BYTES;
-    while (fstat(fd, &file) == 0 && (uint64_t)file.st_size > at + enough) {
-        const uint64_t end = (uint64_t)file.st_size, bytes = end - at;
-        const int64_t began_ms = clock_ms();
+    uint64_t at = atomic_load(&a->by_default.written_back), last_pass = 0;
+    while (fstat(fd, &file) == 0 && (uint64_t)file.st_size > at + PIECE_BYTES) {
+        const uint64_t end = (uint64_t)file.st_size;
+        if (end - at < last_pass && !a->pausing)
+            break;
+        last_pass = end - at;
         for (uint64_t n; at < end; at += n) {
             n = MIN(end - at, PIECE_BYTES);
             if (a->pausing)
@@ -313,7 +315,6 @@ write_back(struct aof *a, int fd)
                 return errno; /* the kernel reports a failed write only once */
         }
         atomic_store(&a->by_default.written_back, at);
-        enough = MAX(PIECE_BYTES, bytes * 1000 / (uint64_t)(clock_ms() - began_ms + 1));
     }
     return 0;
 }

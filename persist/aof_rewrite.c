@@ -173,7 +173,8 @@ static void
 then_rebased(struct aof *a, int error)
 {
     if (error) {
-        failed_on_disk(a, error, a->dir.why);
+        if (a->base_runs || error != ECANCELED) /* else the pause has ended the rewrite */
+            failed_on_disk(a, error, a->dir.why);
         if (a->dir.spoiled)
             aof_sync_failed(a, error);
         return;
