@@ -19,19 +19,22 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "lib/base/clock.h"
 #include "replication/replica/managed.h"
 #include "replication/replica/tls_relay.h"
 #include "replication/replicator/peer_request.h"
 #include "runtime/exec/write_hold.h"
+#include "runtime/memory/reserve.h"
 #include "runtime/server/order.h"
 
 #define LARGE_BYTES (256u << 10)
 #define BUSY_REPEAT_NS 100000000
 #define BLOCKED_NS 10000000 /* a usual command, or wait for a lock, is over by then */
 #define TRY_NS 1000000
-#define AHEAD_BYTES (64u << 20)    /* beyond this, the replica lags */
+#define AHEAD_BYTES (64u << 20) /* beyond this, the replica lags */
+#define AHEAD_PART 8 /* and beyond this part of the spare memory: the input is copied once */
 #define RECEIVE_BYTES (256u << 10) /* in each try, which come a millisecond apart */
 
 static _Atomic uint64_t *
@@ -80,8 +83,10 @@ static bool
 read_ahead(struct upstream *l, struct buf *to, uint64_t from)
 {
     const struct engine *e = &l->r->engine;
-    if (l->spool.is_open || from + buf_pending(to) - l->at >= AHEAD_BYTES || write_hold_is_on(e) ||
-        order_is_open(order_of(e->control, ORDER_HOLD)))
+    const uint64_t bytes = from + buf_pending(to) - l->at;
+    if (l->spool.is_open ||
+        bytes >= MIN(AHEAD_BYTES, reserve_share(e->control, bytes, AHEAD_PART)) ||
+        write_hold_is_on(e) || order_is_open(order_of(e->control, ORDER_HOLD)))
         return false;
     if (!upstream_is_ahead(l) && !replace_completeness(l, 1, VOTES_COMPLETE_AHEAD))
         return false;

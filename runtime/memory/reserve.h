@@ -7,6 +7,7 @@
  *
  *     log rings             give back pages as they go, if whole rings would not fit
  *     the log's buffer      takes an eighth of the spare bytes
+ *     a replica's input     is read ahead into an eighth of them
  *     a new dictionary      is trained only if they suffice
  *     a script              takes all of them
  *     spans for new data    are committed ahead only well above the cushion
