@@ -12,6 +12,7 @@ import time
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import cluster  # noqa: E402
 import cluster_nodes  # noqa: E402
+import contained  # noqa: E402
 import exporting  # noqa: E402
 import harness  # noqa: E402
 import tls_parts  # noqa: E402
@@ -167,6 +168,21 @@ def a_failover_finishes_a_long_write():
         harness.wait_for("a write", lambda: ask(replica, "SET", "k", 1) == "OK", 60)
         assert replica.command("GET", "other") == b"acknowledged"
         assert replica.command("ZCARD", "{long}sum") == LONG_MEMBERS
+
+
+def a_small_replica_reads_ahead_within_its_memory():
+    """Contained fails if the kernel kills a process."""
+    with pair() as (_, primary, other):
+        options = "--replicaof", primary.address, str(primary.port), "--write-quorum", "auto"
+        with contained.Contained(64 << 20, *options, check=False) as replica:
+            other.end()
+            in_sync(primary, replica)
+            write_for_long(primary)
+            with primary.connect() as c:
+                for n in range(200):
+                    assert c.command("SET", "other", bytes([n]) * 500000) == "OK"
+                assert c.command("WAIT", 1, 0) == 1
+            assert replica.command("GET", "other") == bytes([n]) * 500000
 
 
 class TlsNode(cluster.Node):
@@ -359,6 +375,10 @@ def main():
         harness.case(a_replica_that_loses_its_input_is_not_in_sync, sentinel, replica, primary)
     harness.case(a_failover_finishes_a_long_write)
     harness.case(a_long_write_delays_no_other_write_over_tls)
+    try:
+        harness.case(a_small_replica_reads_ahead_within_its_memory)
+    except harness.Skip as reason:
+        print("skipped: %s" % reason)
     harness.case(with_in_sync_an_emptied_primary_takes_no_write)
     harness.case(a_planned_failover_promotes_a_standby)
     harness.case(the_only_copy_goes_on_with_the_default_log)
