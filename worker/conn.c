@@ -759,7 +759,7 @@ conn_cron(struct conn *c, ev_tstamp now, ev_tstamp timeout)
         !c->parked && !c->held && !s->awaits && !is_ahead_of_worker(c) &&
         restoring_gives_up(c->worker->engine.control, s->id, now - c->active);
     if (clients_killed(s) || idle || stalls_restore || has_left(c) || (conn_unsent(c) > 0 && is_over_limit(c)) ||
-        (c->tls && tls_is_over(c, now))) {
+        (c->tls && tls_is_over(c))) {
         conn_close(c);
         return false;
     }

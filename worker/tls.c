@@ -15,7 +15,6 @@
 #include <openssl/rand.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 
 #include "lib/base/tls/tls_vault.h"
 #include "lib/base/xassert.h"
@@ -25,8 +24,6 @@
 
 #define SEAL_BYTES (256u << 10) /* encrypted at once: as much as a socket takes */
 #define TURN_STEPS 2u           /* of handshakes in one turn: each may take a millisecond */
-#define SILENCE_S 5.0           /* in a handshake */
-#define HANDSHAKE_S 30.0        /* all of it */
 #define OPENSSL_BYTES 20480     /* that it holds for a silent connection: 15,000 to 25,000 */
 #define CIPHER_BYTES 2560       /* the same of the two ciphers of TLS 1.3: 1,200 to 2,600 */
 #define READ_BYTES (32u << 10)
@@ -453,21 +450,12 @@ tls_seal(struct conn *c)
 
 /* ---- regular checks ---- */
 
+/* A handshake has no time limit of its own: pools such as Jedis's begin it with the first request. */
 bool
-tls_is_over(struct conn *c, ev_tstamp now)
+tls_is_over(struct conn *c)
 {
-    const struct tls_conn *t = c->tls;
-    char byte;
-    if (t->up)
-        return t->ended && !c->list && !c->parked && !c->held &&
-            !(c->session.flags & SESSION_WAITS) && conn_unsent(c) == 0;
-    if (now - c->active < SILENCE_S && now - c->opened < HANDSHAKE_S)
-        return false;
-    if (now - c->opened < HANDSHAKE_S &&
-        recv(c->session.fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 1)
-        return false; /* this worker is late, not the client */
-    disconnect_tls(c, "the client stalled during the handshake");
-    return true;
+    return c->tls->up && c->tls->ended && !c->list && !c->parked && !c->held &&
+        !(c->session.flags & SESSION_WAITS) && conn_unsent(c) == 0;
 }
 
 size_t

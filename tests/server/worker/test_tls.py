@@ -1,9 +1,10 @@
 #!/usr/bin/python3
 """TLS: redis-cli, redis-py, openssl s_client and raw connections are served; sessions resume with
-every worker; clients without a certificate, in the clear or silent are closed, each with a line in
+every worker; clients without a certificate or in the clear are closed, each with a line in
 the log; what cannot work ends the start with where to mend it."""
 import os
 import random
+import re
 import shutil
 import socket
 import ssl
@@ -237,18 +238,21 @@ def nonsense(server, port, ca):
     assert all("restarts=0" in processes["worker%d" % i] for i in range(2)), processes
 
 
-def silent_are_closed(server, port, silent):
-    """They stopped in the handshake while others were served; whatever they had begun."""
-    for s in silent:
-        s.settimeout(harness.WAIT_S)
-        assert s.recv(1) == b""
-        s.close()
-    told = "TLS failed: the client stalled during the handshake"
-    # they were only counted if a line about another client had come in the second before
-    if told not in server.read_log():
-        with harness.Connection(port) as c:
-            assert c.read_to_end() == b""
-    server.expect_logged(told)
+def silent_stay_until_timeout(server, ca, silent):
+    """A pool may begin a handshake long after it has connected. The others stopped in theirs."""
+    def oldest_is_old():
+        ages = re.findall(rb" age=(\d+)", server.command("CLIENT", "LIST"))
+        return max(map(int, ages)) > 6
+
+    harness.wait_for("some seconds", oldest_is_old)
+    with ca.context("client").wrap_socket(silent[0], server_hostname="localhost") as late:
+        late.sendall(b"PING\r\n")
+        assert late.recv(7) == b"+PONG\r\n"
+    with harness.settings({"timeout": "1"}, server):
+        for s in silent[1:]:
+            s.settimeout(harness.WAIT_S)
+            assert s.recv(1) == b""
+            s.close()
     harness.wait_for("nobody is left", lambda: server.info("clients")["connected_clients"] == "1")
 
 
@@ -287,7 +291,8 @@ def alone(ca):
     server = harness.Kvstash(*ca.options(port, "old"), *words, workers=1)
     server.open_connection = lambda **more: harness.Connection(path=options["unixsocket"], **more)
     with server:
-        assert ca.cli(port, "ping", client=None) == "PONG" and ca.cli(port, "ping") == "PONG"
+        ping = "--tls-ciphers", ciphers[0], "ping"  # OpenSSL's default list may lack DHE
+        assert ca.cli(port, *ping, client=None) == "PONG" and ca.cli(port, *ping) == "PONG"
         context = ca.context()
         context.set_ciphers(":".join(reversed(ciphers)))
         with tls_parts.Connection(port, context) as c:
@@ -404,7 +409,7 @@ def main():
                 resumed(port, ca)
             strangers(server, port, ca)
             nonsense(server, port, ca)
-            silent_are_closed(server, port, silent)
+            silent_stay_until_timeout(server, ca, silent)
         a_snapshot_is_cut_off(ca)
         alone(ca)
         a_directory_as_openssl_reads_it(ca)
