@@ -735,7 +735,7 @@ has_left(const struct conn *c)
 bool
 conn_rests(const struct conn *c, ev_tstamp now)
 {
-    return now - c->active > IDLE_TRIM_S && conn_unsent(c) == 0 && !c->parked && !c->held && !c->unheard && (!c->tls || tls_is_up(c));
+    return now - c->active > IDLE_TRIM_S && conn_unsent(c) == 0 && !c->parked && !c->held && !c->unheard;
 }
 
 /* Has the client done something that this worker has yet to see, as after a freeze? */
