@@ -108,7 +108,6 @@ may_queue(struct move_side *to, unsigned shard, const char *name, const char *co
             to->fault->text, name);
 }
 
-/* It comes before anything lifts the fence of an earlier move. */
 static bool
 allows_copy(struct move_side *to)
 {
@@ -134,6 +133,8 @@ store_copying(struct copy *c)
     if (!move_may_go_on(c->f->fault) || !is_still_empty(c) ||
         (c->verdict->must_not_halve &&
             !(move_check_not_halved(c->f->from, c->to, c->snapshots.keys) && is_large_enough(c))))
+        return false;
+    if (c->to->product != MOVE_KVSTASH && !allows_copy(c->to))
         return false;
     c->has_begun = true;
     move_fence_warn_of_files(c->to);
@@ -256,7 +257,9 @@ receive_and_load(struct copy *c)
     struct restore_pings pings;
     if (!restore_pings_begin(&pings, servers))
         return move_fail_as(c->f->fault, servers->error);
-    bool ok = (c->to->product == MOVE_KVSTASH || allows_copy(c->to)) && receive(c);
+    /* move_check_snapshots lifts the fence of an earlier move for a moment. */
+    const bool lifts_fence = c->to->product != MOVE_KVSTASH && c->to->shard[0].is_fenced;
+    bool ok = (!lifts_fence || allows_copy(c->to)) && receive(c);
     if (ok && c->to->product != MOVE_KVSTASH)
         ok = move_check_snapshots(c->to, c->checked) && keep_former(c) && import_snapshots(c);
     restore_pings_end(&pings);
