@@ -187,7 +187,9 @@ def a_small_replica_reads_ahead_within_its_memory():
 
 class TlsNode(cluster.Node):
     def __init__(self, ca):
-        super().__init__("--tls-cluster", "yes", "--tls-replication", "yes")
+        """A smaller region has no offload worker, and a busy worker relays nothing."""
+        super().__init__("--tls-cluster", "yes", "--tls-replication", "yes",
+                         "--region-size", "256mb")
         self.ca, self.context = ca, ca.context("client")
 
     def arguments(self):
@@ -209,7 +211,9 @@ def a_long_write_delays_no_other_write_over_tls():
             harness.wait_for("a write", lambda: primary.command("SET", "k", 0) == "OK")
             cluster_nodes.follow(replica, primary)
             in_sync(primary, replica)
+            since = len(primary.read_log())
             a_long_write_delays_no_other_write(primary, replica)
+            assert "no longer in sync" not in primary.read_log()[since:]
 
 
 def a_lost_replica_pauses_writes_briefly(primary, replica):
