@@ -388,7 +388,7 @@ drain(struct move_follow *f)
 }
 
 /* A survey costs round trips to the source, so one serves for several batches. Keys that are
- * followed by value, and a switch, need a new one for each batch. */
+ * followed by value need a new one for each batch, and so does a switch that copies lost keys. */
 static bool
 take_streams(struct move_follow *f, bool was_by_command)
 {

@@ -112,7 +112,7 @@ follow_expiries(struct import *m, const struct item *item)
         return;
     if (discards_key(item))
         key_set_remove(&m->expired, item->db, item->argv[1]);
-    else if (!item_word_is(item->argv, "HDEL") && !item_word_is(item->argv, "SREM")) /* as which a log has a field's expiry */
+    else if (!item_word_is(item->argv, "HDEL") && !item_word_is(item->argv, "SREM")) /* a server logs a field's expiry with these */
         m->late += names_expired(m, item);
     if (!is_late(item))
         return;
