@@ -14,10 +14,9 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/decimal.h"
 #include "cli/transfer/command_filter.h"
+#include "cli/transfer/import_expiries.h"
 #include "cli/transfer/import_pipe.h"
-#include "cli/transfer/key_set.h"
 #include "cli/interrupt.h"
 #include "cli/plain.h"
 #include "cli/transfer/source.h"
@@ -26,8 +25,6 @@
 #include "lib/format/rdb_module.h"
 
 enum { EXIT_USAGE = 2 };
-
-#define EXPIRED_MAX 500000u /* names, of some 100 bytes each; with more, any key counts as one of them */
 
 struct import {
     bool is_marked; /* by what the file has had so far, a restore is unfinished */
@@ -42,86 +39,12 @@ struct import {
     struct command_filter commands;
     struct progress progress;
     uint64_t resume_at, filtered, unreadable;
-    struct key_set expired; /* keys to which the file has given a time that has passed */
-    uint64_t late;          /* later commands of a log for these keys */
+    struct import_expiries expiries;
     uint64_t split_rules; /* of time series, whose two keys are in different slots */
     int64_t begun_ns;
 };
 
 /* ---- the run -------------------------------------------------------------------------------------------------------------------- */
-
-static bool
-is_past(const struct resp_arg *word)
-{
-    int64_t ms;
-    return decimal_read(word->data, word->len, &ms) && ms <= clock_wall_ms();
-}
-
-/* Does a command of a log give its keys, or their fields, a time that has passed? Logs have points in time only. */
-static bool
-is_late(const struct item *item)
-{
-    const struct resp_arg *name = item->argv;
-    if (item->argc < 3)
-        return false;
-    if (item_word_is(name, "PEXPIREAT") || item_word_is(name, "HPEXPIREAT") || item_word_is(name, "SPEXPIREAT"))
-        return is_past(&item->argv[2]);
-    if (item_word_is(name, "RESTORE"))
-        return !item_word_is(&item->argv[2], "0") && is_past(&item->argv[2]);
-    const bool has_option = item_word_is(name, "SET") || item_word_is(name, "HSETEX") || item_word_is(name, "MSETEX");
-    for (int i = 2; has_option && i + 1 < item->argc; i++)
-        if (item_word_is(&item->argv[i], "PXAT") && is_past(&item->argv[i + 1]))
-            return true;
-    return false;
-}
-
-static void
-note_expired(struct import *m, uint64_t db, struct resp_arg name)
-{
-    if (key_set_count(&m->expired) < EXPIRED_MAX)
-        key_set_add(&m->expired, db, name);
-    else
-        m->expired.has_failed = true;
-}
-
-/* Does the command have the same result whatever its first key holds? */
-static bool
-discards_key(const struct item *item)
-{
-    bool replaces = item_word_is(&item->argv[0], "SET");
-    for (int i = 3; i < item->argc && replaces; i++)
-        replaces = item_word_is(&item->argv[i], "PXAT") ? ++i < item->argc : item_word_is(&item->argv[i], "NX");
-    return replaces || item_word_is(&item->argv[0], "DEL") || item_word_is(&item->argv[0], "UNLINK");
-}
-
-/* Any argument may be a key, as in SUNIONSTORE. */
-static bool
-names_expired(const struct import *m, const struct item *item)
-{
-    bool names = m->expired.has_failed;
-    for (int i = 1; i < item->argc && !names && key_set_count(&m->expired) > 0; i++)
-        names = key_set_has(&m->expired, item->db, item->argv[i]);
-    return names;
-}
-
-/* The server has deleted an expired key at once, but the log's writer still had it. */
-static void
-follow_expiries(struct import *m, const struct item *item)
-{
-    if (item->argc < 2)
-        return;
-    if (discards_key(item))
-        key_set_remove(&m->expired, item->db, item->argv[1]);
-    else if (!item_word_is(item->argv, "HDEL") && !item_word_is(item->argv, "SREM")) /* a server logs a field's expiry with these */
-        m->late += names_expired(m, item);
-    if (!is_late(item))
-        return;
-    int64_t pairs = 0;
-    if (!item_word_is(item->argv, "MSETEX") || !decimal_read(item->argv[1].data, item->argv[1].len, &pairs))
-        note_expired(m, item->db, item->argv[1]);
-    for (int i = 2; pairs > 0 && i < item->argc; i += 2, pairs--)
-        note_expired(m, item->db, item->argv[i]);
-}
 
 bool
 import_splits_rule(const struct item *item)
@@ -190,10 +113,10 @@ take(struct import *m, struct item *item, const char **why)
         return import_pipe_reject(&m->pipe, item, FILTER_CUTS);
     m->split_rules += m->o->cluster && import_splits_rule(item);
     if (item->kind == ITEM_KEY && import_pipe_is_expired(&m->pipe, item))
-        note_expired(m, item->db, item->key);
+        import_expiries_add_key(&m->expiries, item);
     if (item->kind != ITEM_COMMAND)
         return import_pipe_put(&m->pipe, item);
-    follow_expiries(m, item);
+    import_expiries_follow(&m->expiries, item);
     return take_command(m, item, why);
 }
 
@@ -247,7 +170,7 @@ tell(const struct import *m)
     tell_number(c->expired, "left out: already expired");
     tell_number(m->filtered, "left out: excluded by a filter");
     tell_number(c->doubtful, "were sent by an earlier run but not acknowledged: the keys exist, and commands were applied once or twice");
-    tell_number(m->late, "commands came after their key's expiry time had passed, so such keys may be missing or wrong. To keep them, load "
+    tell_number(m->expiries.late, "commands came after their key's expiry time had passed, so such keys may be missing or wrong. To keep them, load "
                          "the file into a server and import from there");
     tell_number(m->split_rules, "compaction rules join time series in different slots, and end when these are on different nodes: give both "
                                 "keys one hash tag with RENAME on the source server, and import again");
@@ -271,7 +194,7 @@ end(struct import *m, const char *why)
                      ? "commands after the refused one may have been run already: empty the server and start again"
                      : "run `kvstash-cli import --resume` with the same file and filters to continue");
     tell(m);
-    bool complete = why == NULL && m->pipe.counts.rejected + m->pipe.timeless + m->split_rules + m->late == 0 && m->source->warning[0] == '\0';
+    bool complete = why == NULL && m->pipe.counts.rejected + m->pipe.timeless + m->split_rules + m->expiries.late == 0 && m->source->warning[0] == '\0';
     return complete ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
@@ -313,7 +236,7 @@ import(struct import *m)
     }
     import_pipe_end(&m->pipe);
     command_filter_close(&m->commands);
-    key_set_clear(&m->expired);
+    import_expiries_clear(&m->expiries);
     import_state_close(&m->state, finished);
     return status;
 }

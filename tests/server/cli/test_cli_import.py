@@ -364,6 +364,15 @@ def passed_times(server, top):
     write_log(path, [["HPEXPIREAT", "a", "1", "FIELDS", "1", "f"], ["HDEL", "a", "f"], ["MSETEX", "1", "c", "1", "PXAT", "1"],
                      ["MSETEX", "1", "d", "1", "PXAT", "4102444800000"]])
     assert "came after" not in run(server, "import", path, status=1)  # this server lacks those commands
+    with harness.Kvstash() as target:
+        hash_and_set = [["HSET", "h", "f", "1"], ["HPEXPIREAT", "h", "1", "FIELDS", "1", "f"], ["HSET", "h", "g", "f"],
+                        ["SADD", "s", "f"], ["SPEXPIREAT", "s", "1", "MEMBERS", "1", "f"], ["SADD", "s", "g"]]
+        for field, status in ("g", 0), ("f", 1):  # an export has such turns, and never names a field again
+            for later in (["HPEXPIREAT", "h", "4102444800000", "FIELDS", "1", field], ["SADD", "s", field],
+                          ["SPEXPIREAT", "s", "4102444800000", "MEMBERS", "1", field],
+                          ["HSETEX", "h", "KEEPTTL", "FIELDS", "1", field, "f"]):
+                write_log(path, [["FLUSHALL"], *hash_and_set, later, ["PEXPIREAT", "h", "4102444800000"]])
+                run(target, "import", path, status=status)
 
 
 def cluster(top):

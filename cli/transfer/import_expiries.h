@@ -1,0 +1,28 @@
+/* import_expiries.h - counts the commands of a log that use what has expired during its import.
+ *
+ * The target deletes a key or field at once if it gets a time that has passed. The log's writer
+ * still had it, and a later command may extend its time or read it.
+ *
+ * Process: kvstash-cli. Fails: past 500,000 names, or without memory, every later command counts.
+ */
+#ifndef KVSTASH_CLI_IMPORT_EXPIRIES_H
+#define KVSTASH_CLI_IMPORT_EXPIRIES_H
+
+#include "cli/transfer/item.h"
+#include "cli/transfer/key_set.h"
+
+/* Zeroed is empty. */
+struct import_expiries {
+    struct key_set keys;   /* that have expired */
+    struct key_set owners; /* keys with an expired field or member */
+    struct key_set fields; /* these; in place of a database each has a hash of its key */
+    uint64_t late;         /* commands that have used any of them */
+};
+
+/* The import has left out this key, because its time has passed. */
+void import_expiries_add_key(struct import_expiries *x, const struct item *key);
+/* Takes the log's next command. */
+void import_expiries_follow(struct import_expiries *x, const struct item *command);
+void import_expiries_clear(struct import_expiries *x);
+
+#endif
