@@ -105,7 +105,7 @@ welcome(struct worker *w, int fd, bool tls, const struct sockaddr_storage *peer)
         refuse(fd, tls, accept_denial(w, flags));
         return;
     }
-    if (acl_users_are_open(&w->engine))
+    if (acl_users_are_open(&w->engine) && !accept_denial(w, flags)) /* a TLS client is denied only after its handshake */
         flags |= SESSION_AUTHENTICATED;
     bool has_priority = admission_has_priority(&w->engine, fd, peer);
     if (!admission_enter(&w->engine, w->heritage, has_priority)) {

@@ -735,7 +735,8 @@ has_left(const struct conn *c)
 bool
 conn_rests(const struct conn *c, ev_tstamp now)
 {
-    return now - c->active > IDLE_TRIM_S && conn_unsent(c) == 0 && !c->parked && !c->held && !c->unheard;
+    return now - c->active > IDLE_TRIM_S && conn_unsent(c) == 0 && !c->parked && !c->held && !c->unheard &&
+        !(c->tls && tls_is_in_handshake(c));
 }
 
 /* Has the client done something that this worker has yet to see, as after a freeze? */
@@ -759,7 +760,7 @@ conn_cron(struct conn *c, ev_tstamp now, ev_tstamp timeout)
         !c->parked && !c->held && !s->awaits && !is_ahead_of_worker(c) &&
         restoring_gives_up(c->worker->engine.control, s->id, now - c->active);
     if (clients_killed(s) || idle || stalls_restore || has_left(c) || (conn_unsent(c) > 0 && is_over_limit(c)) ||
-        (c->tls && tls_is_over(c))) {
+        (c->tls && tls_is_over(c, now))) {
         conn_close(c);
         return false;
     }

@@ -15,6 +15,7 @@
 #include <openssl/rand.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 
 #include "lib/base/tls/tls_vault.h"
 #include "lib/base/xassert.h"
@@ -24,6 +25,8 @@
 
 #define SEAL_BYTES (256u << 10) /* encrypted at once: as much as a socket takes */
 #define TURN_STEPS 2u           /* of handshakes in one turn: each may take a millisecond */
+#define SILENCE_S 5.0           /* in a handshake */
+#define HANDSHAKE_S 30.0        /* all of it */
 #define OPENSSL_BYTES 20480     /* that it holds for a silent connection: 15,000 to 25,000 */
 #define CIPHER_BYTES 2560       /* the same of the two ciphers of TLS 1.3: 1,200 to 2,600 */
 #define READ_BYTES (32u << 10)
@@ -182,20 +185,18 @@ tls_turn(struct worker *w)
 
 /* ---- a connection's life --------------------------------------------------------------------- */
 
-bool
-tls_begin(struct conn *c, bool resumes)
+/* Gives the connection an SSL of the newest settings, unless it has one. False: no memory. */
+static bool
+renew_ssl(struct tls *t, struct tls_conn *own)
 {
-    struct tls *t = tls_of(c);
-    if (resumes)
-        return tls13_resume(c);
     if (tls_vault_is_newer(t->vault, t->seen))
         refresh_from_vault(t);
-    struct tls_conn *own = calloc(1, sizeof *own);
-    SSL *ssl = own ? SSL_new(t->context) : NULL;
+    if (own->ssl && SSL_get_SSL_CTX(own->ssl) == t->context)
+        return true;
+    SSL *ssl = SSL_new(t->context);
     BIO *b = ssl ? BIO_new(t->wire) : NULL;
     if (!b) {
         SSL_free(ssl);
-        free(own);
         return false;
     }
     BIO_set_data(b, own);
@@ -203,7 +204,21 @@ tls_begin(struct conn *c, bool resumes)
     SSL_set_bio(ssl, b, b);
     SSL_set_accept_state(ssl);
     SSL_set_read_ahead(ssl, 0);
+    SSL_free(own->ssl);
     own->ssl = ssl;
+    return true;
+}
+
+bool
+tls_begin(struct conn *c, bool resumes)
+{
+    if (resumes)
+        return tls13_resume(c);
+    struct tls_conn *own = calloc(1, sizeof *own);
+    if (!own || !renew_ssl(tls_of(c), own)) {
+        free(own);
+        return false;
+    }
     c->tls = own;
     return true;
 }
@@ -358,6 +373,11 @@ static ssize_t
 shake_hands(struct conn *c)
 {
     struct tls_conn *t = c->tls;
+    if (!t->heard) { /* the settings may have changed since the client connected */
+        t->heard_at = c->active;
+        if (!renew_ssl(tls_of(c), t))
+            return -ENOMEM;
+    }
     if (!speaks_tls(c))
         return -EPROTO;
     ERR_clear_error();
@@ -450,12 +470,23 @@ tls_seal(struct conn *c)
 
 /* ---- regular checks ---- */
 
-/* A handshake has no time limit of its own: pools such as Jedis's begin it with the first request. */
 bool
-tls_is_over(struct conn *c)
+tls_is_over(struct conn *c, ev_tstamp now)
 {
-    return c->tls->up && c->tls->ended && !c->list && !c->parked && !c->held &&
-        !(c->session.flags & SESSION_WAITS) && conn_unsent(c) == 0;
+    const struct tls_conn *t = c->tls;
+    char byte;
+    if (t->up)
+        return t->ended && !c->list && !c->parked && !c->held &&
+            !(c->session.flags & SESSION_WAITS) && conn_unsent(c) == 0;
+    if (!t->heard) /* pools such as Jedis's begin the handshake with the first request */
+        return false;
+    if (now - c->active < SILENCE_S && now - t->heard_at < HANDSHAKE_S)
+        return false;
+    if (now - t->heard_at < HANDSHAKE_S &&
+        recv(c->session.fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 1)
+        return false; /* this worker is late, not the client */
+    disconnect_tls(c, "the client stalled during the handshake");
+    return true;
 }
 
 size_t

@@ -62,8 +62,8 @@ ssize_t tls_open(struct conn *c);
  * SESSION_CLOSE_NOW. */
 struct buf *tls_seal(struct conn *c);
 
-/* Has the client ended its side, with nothing left to be answered? */
-bool tls_is_over(struct conn *c);
+/* Has it been in its handshake for too long, or ended its side with nothing left to be answered? */
+bool tls_is_over(struct conn *c, ev_tstamp now);
 /* Encrypted bytes that are not sent yet. */
 size_t tls_unsent(const struct conn *c);
 /* Bytes of private memory. */

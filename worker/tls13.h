@@ -24,6 +24,7 @@ struct tls_conn {
     struct buf came, sealed;    /* with memory that is lent */
     uint32_t read, made;        /* positions in the socket's bytes: the ends of these two */
     size_t mark;                /* the length of `sealed` at OpenSSL's last read */
+    ev_tstamp heard_at;         /* when the handshake began */
     bool heard, up, ended, broken;
 };
 

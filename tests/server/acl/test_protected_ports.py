@@ -8,10 +8,12 @@ import shutil
 import socket
 import subprocess
 import sys
+import tempfile
 import types
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import tls_parts  # noqa: E402
 from own_sentinels import single  # noqa: E402
 from replica_group import Member  # noqa: E402
 from sentinels import NAME, Sentinel  # noqa: E402
@@ -170,6 +172,20 @@ def a_sentinel_of_one_group_gets_no_password_of_another():
                     assert (b"AUTH" in link.recv(999)) == (other == "secret")
 
 
+def a_late_handshake_needs_a_new_password():
+    port = harness.free_port()
+    with tempfile.TemporaryDirectory() as top:
+        ca = tls_parts.Authority(top)
+        ca.issue("server")
+        with (harness.Kvstash(*ca.options(port), "--tls-auth-clients", "no") as server,
+              socket.create_connection((LOCAL, port), harness.REPLY_S, (FAR, 0)) as early):
+            harness.wait_for("its accept", lambda: FAR.encode() in server.command("CLIENT", "LIST"))
+            with server.connect() as c, harness.settings({"requirepass": "secret"}, c):
+                with ca.context().wrap_socket(early, server_hostname="localhost") as late:
+                    late.sendall(b"PING\r\n")
+                    assert late.recv(7) == b"-NOAUTH"
+
+
 def main():
     if sys.argv[1:] != ["--apart"]:
         if subprocess.call(["unshare", "-n", "true"], stderr=subprocess.DEVNULL) != 0:
@@ -178,6 +194,7 @@ def main():
         return
     for words in "link set lo up", *(f"addr add {at}/32 dev lo" for at in (FAR, *MACHINES)):
         subprocess.run(["ip", *words.split()], check=True)
+    harness.case(a_late_handshake_needs_a_new_password)
     harness.case(the_bus_follows_its_server)
     harness.case(a_groups_sentinel_follows_its_server)
     harness.case(a_password_in_a_user_line_closes_the_bus)

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """TLS: redis-cli, redis-py, openssl s_client and raw connections are served; sessions resume with
-every worker; clients without a certificate or in the clear are closed, each with a line in
+every worker; clients without a certificate, in the clear or stalled are closed, each with a line in
 the log; what cannot work ends the start with where to mend it."""
 import os
 import random
@@ -239,20 +239,29 @@ def nonsense(server, port, ca):
 
 
 def silent_stay_until_timeout(server, ca, silent):
-    """A pool may begin a handshake long after it has connected. The others stopped in theirs."""
+    """A pool may begin a handshake long after it has connected. All but two stopped in theirs."""
     def oldest_is_old():
         ages = re.findall(rb" age=(\d+)", server.command("CLIENT", "LIST"))
         return max(map(int, ages)) > 6
 
+    for s in silent[2:]:
+        s.settimeout(harness.WAIT_S)
+        assert s.recv(1) == b""
+        s.close()
+    told = "TLS failed: the client stalled during the handshake"
+    # they were only counted if a line about another client had come in the second before
+    if told not in server.read_log():
+        with harness.Connection(silent[0].getpeername()[1]) as c:
+            assert c.read_to_end() == b""
+    server.expect_logged(told)
     harness.wait_for("some seconds", oldest_is_old)
     with ca.context("client").wrap_socket(silent[0], server_hostname="localhost") as late:
         late.sendall(b"PING\r\n")
         assert late.recv(7) == b"+PONG\r\n"
     with harness.settings({"timeout": "1"}, server):
-        for s in silent[1:]:
+        with silent[1] as s:
             s.settimeout(harness.WAIT_S)
             assert s.recv(1) == b""
-            s.close()
     harness.wait_for("nobody is left", lambda: server.info("clients")["connected_clients"] == "1")
 
 
@@ -398,7 +407,7 @@ def main():
         ca.issue("client")
         with harness.Kvstash(*ca.options(port)) as server:
             silent = [socket.create_connection(("127.0.0.1", port)) for _ in range(200)]
-            for s in silent[1:]:
+            for s in silent[2:]:
                 s.sendall(b"\x16\x03\x01\x02\x00\x01")
             real_clients(server, port, ca)
             own_programs(server, port, ca)

@@ -4,6 +4,7 @@ worker comes next and without dropping anybody; what cannot be used is refused, 
 serves on; who may come in changes at once, also for sessions that could be resumed."""
 import os
 import signal
+import socket
 import ssl
 import sys
 
@@ -91,7 +92,7 @@ def read_anew(server, port, ca):
 
 
 def who_comes_in(server, port, ca):
-    """A session from when no certificate was asked for is no way in later."""
+    """A session or an unused connection from before certificates were required is no way in."""
     for version in ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3:
         context = ca.context(None, version)
         assert server.command("CONFIG", "SET", "tls-auth-clients", "optional") == "OK"
@@ -101,7 +102,16 @@ def who_comes_in(server, port, ca):
         with tls_parts.Connection(port, context, session) as c:
             assert c.command("PING") == "PONG" and c.sock.session_reused
             session = c.sock.session
+        early = socket.create_connection(("127.0.0.1", port), harness.REPLY_S)
+        address = b":%d " % early.getsockname()[1]
+        harness.wait_for("its accept", lambda a=address: a in server.command("CLIENT", "LIST"))
         assert server.command("CONFIG", "SET", "tls-auth-clients", "yes") == "OK"
+        try:
+            with context.wrap_socket(early, server_hostname="localhost") as late:
+                late.sendall(b"PING\r\n")
+                assert late.recv(7) == b""
+        except OSError:
+            pass
         try:
             with tls_parts.Connection(port, context, session) as c:
                 reply = c.command("PING")
