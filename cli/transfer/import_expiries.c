@@ -7,8 +7,6 @@
 #include "lib/base/clock.h"
 #include "lib/base/decimal.h"
 
-#define NAMES_MAX 500000u /* in each set, of some 100 bytes each */
-
 static bool
 is(const struct item *command, const char *name)
 {
@@ -57,15 +55,6 @@ discards_key(const struct item *c)
     return replaces || is(c, "DEL") || is(c, "UNLINK");
 }
 
-static void
-add_name(struct key_set *set, uint64_t db, struct resp_arg name)
-{
-    if (key_set_count(set) < NAMES_MAX)
-        key_set_add(set, db, name);
-    else
-        set->has_failed = true;
-}
-
 /* Is one of the command's words from `first` to before `end`, `step` apart, in the set? */
 static bool
 names_any(
@@ -98,14 +87,28 @@ fields_of(const struct item *c)
     return f;
 }
 
+/* These commands of an export have no key after their first argument, only values. */
+static bool
+has_one_key(const struct item *c)
+{
+    static const char *const names[] = {"RPUSH", "ZADD", "ARMSET", "ARSEEK", "XADD", "XSETID",
+        "XCLAIM", "XTRIM", "XDEL", "RESTORE", "SET"};
+    bool has = false;
+    for (size_t i = 0; i < sizeof names / sizeof *names && !has; i++)
+        has = is(c, names[i]);
+    return has;
+}
+
 /* An export writes a hash or set in turns of HSET or SADD and of expiries, so the commands that
  * touch only their own fields are judged by those. */
 static bool
 uses_expired(const struct import_expiries *x, const struct item *c)
 {
-    if (is(c, "HDEL") || is(c, "SREM"))
+    if (is(c, "HDEL") || is(c, "SREM") || is(c, "FUNCTION"))
         return false;
-    if (is(c, "HSET") || is(c, "PEXPIREAT"))
+    if (is(c, "XGROUP"))
+        return c->argc > 2 && names_any(&x->keys, c->db, c, 2, 3, 1);
+    if (is(c, "HSET") || is(c, "PEXPIREAT") || has_one_key(c))
         return names_any(&x->keys, c->db, c, 1, 2, 1);
     if (times_fields(c) || is(c, "SADD")) {
         const struct fields f = fields_of(c);
@@ -131,21 +134,21 @@ add_expired(struct import_expiries *x, const struct item *c)
     int64_t pairs;
     if (times_fields(c)) {
         const struct fields f = fields_of(c);
-        add_name(&x->owners, c->db, c->argv[1]);
+        key_set_add(&x->owners, c->db, c->argv[1]);
         for (int i = f.first; i < c->argc; i += f.step)
-            add_name(&x->fields, f.db, c->argv[i]);
+            key_set_add(&x->fields, f.db, c->argv[i]);
     } else if (is(c, "MSETEX") && decimal_read(c->argv[1].data, c->argv[1].len, &pairs)) {
         for (int i = 2; pairs > 0 && i < c->argc; i += 2, pairs--)
-            add_name(&x->keys, c->db, c->argv[i]);
+            key_set_add(&x->keys, c->db, c->argv[i]);
     } else {
-        add_name(&x->keys, c->db, c->argv[1]);
+        key_set_add(&x->keys, c->db, c->argv[1]);
     }
 }
 
 void
 import_expiries_add_key(struct import_expiries *x, const struct item *key)
 {
-    add_name(&x->keys, key->db, key->key);
+    key_set_add(&x->keys, key->db, key->key);
 }
 
 void
@@ -161,7 +164,9 @@ import_expiries_follow(struct import_expiries *x, const struct item *command)
     }
     if (is(command, "HSET") || is(command, "HDEL") || is(command, "SREM"))
         forget_fields(x, command);
-    if (gives_past_time(command))
+    /* a key that has lost its last field gets no time, and would come back without one */
+    if (gives_past_time(command) ||
+        (is(command, "PEXPIREAT") && key_set_has(&x->owners, command->db, command->argv[1])))
         add_expired(x, command);
 }
 

@@ -3,7 +3,8 @@
  * The target deletes a key or field at once if it gets a time that has passed. The log's writer
  * still had it, and a later command may extend its time or read it.
  *
- * Process: kvstash-cli. Fails: past 500,000 names, or without memory, every later command counts.
+ * Process: kvstash-cli. Fails: without memory, every later command counts. An expired name takes
+ * some 100 bytes until the log deletes it.
  */
 #ifndef KVSTASH_CLI_IMPORT_EXPIRIES_H
 #define KVSTASH_CLI_IMPORT_EXPIRIES_H

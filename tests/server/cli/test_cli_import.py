@@ -373,6 +373,11 @@ def passed_times(server, top):
                           ["HSETEX", "h", "KEEPTTL", "FIELDS", "1", field, "f"]):
                 write_log(path, [["FLUSHALL"], *hash_and_set, later, ["PEXPIREAT", "h", "4102444800000"]])
                 run(target, "import", path, status=status)
+        write_log(path, [["FLUSHALL"], *hash_and_set[:2], ["PEXPIREAT", "h", "4102444800000"], ["HSET", "h", "g", "1"]])
+        assert "1 commands came after" in run(target, "import", path, status=1)
+        write_log(path, [["SET", "a", "1", "PXAT", "1"], ["RPUSH", "l", "a"], ["ZADD", "z", "1", "a"], ["XADD", "x", "1-1", "a", "a"],
+                         ["XGROUP", "CREATE", "x", "a", "0"]])
+        run(target, "import", path)  # an index may name a key that has expired
 
 
 def cluster(top):
