@@ -782,7 +782,8 @@ finish(const struct serve *s)
         default_log_pause(&region, DEFAULT_LOG_NOT_PAUSED);
     children_end(&children, (unsigned)timeout_s * 1000);
     if (drops_log && default_log_may_delete(control))
-        aof_delete(settings_text(&settings, PARAM_DIR), settings_text(&settings, PARAM_APPENDDIRNAME), settings_text(&settings, PARAM_APPENDFILENAME));
+        aof_delete(settings_text(&settings, PARAM_DIR), settings_text(&settings, PARAM_APPENDDIRNAME), settings_text(&settings, PARAM_APPENDFILENAME),
+                   &control->persist.default_log.manifest);
     if (s->load.runs)
         start_data_undo_restore(&data);
     log_take(s->log_pipe);

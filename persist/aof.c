@@ -241,6 +241,7 @@ open_dir(struct aof *a)
     if (a->dir.fd >= 0)
         return 0;
     a->dir.snapshot_mode = file_mode_after(a->p->dir, a->p->shared->seen.name);
+    a->dir.manifest_file = &a->p->shared->default_log.manifest;
     int error = aof_dir_open(&a->dir, a->p->dir, a->p->append_dir, a->p->append_name);
     if (error == 0)
         file_aside_sweep(a->dir.fd);
@@ -310,10 +311,20 @@ work_resume(struct aof *a)
     return error;
 }
 
+/* The directory is closed while the log is paused or off. */
+static void
+notice_other_log(struct aof *a)
+{
+    const struct persister *p = a->p;
+    if (a->dir.fd < 0 && aof_dir_has_other_manifest(p->dir, p->append_dir, p->append_name, &p->shared->default_log.manifest))
+        atomic_fetch_or(&p->shared->other_log, 1);
+}
+
 /* A log that somebody has put in the place of ours is kept. */
 int
 aof_work_open(struct aof *a)
 {
+    notice_other_log(a);
     if (a->dir.fd >= 0 && (atomic_load(&a->p->shared->other_log) || aof_dir_is_replaced(&a->dir))) {
         if (aof_dir_finds_manifest(&a->dir))
             atomic_store(&a->p->shared->other_log, 1);
@@ -419,6 +430,7 @@ trusted_ticket(const struct aof *a)
 static void
 drop_unfinished_base(struct aof *a)
 {
+    notice_other_log(a);
     if (atomic_load(&a->p->shared->other_log) || faccessat(a->p->dir, a->p->append_dir, F_OK, 0) != 0 || open_dir(a) != 0)
         return;
     aof_dir_drop_unnamed(&a->dir);

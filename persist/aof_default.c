@@ -38,6 +38,7 @@
 #define BASE_TIMES 4 /* a pause also lasts so many times as long as the last base took */
 #define DISK_MARGIN_BYTES (16u << 20)
 #define PIECE_BYTES (4u << 20)      /* of the file, that a sync gives to the disk at once */
+#define SYNC_NS (3 * SECOND_NS)     /* that its last step, fdatasync, may be expected to take */
 #define SMALL_BASE_BYTES (1u << 20) /* such a base costs next to nothing */
 #define BACKUP_NS (10 * SECOND_NS)  /* a job that has sent SAVE may copy the directory meanwhile */
 #define BACKUPS_NS (60 * SECOND_NS) /* further saves delay the base for so long at most */
@@ -294,27 +295,27 @@ aof_default_lacks_room(const struct aof *a, int dir)
 }
 
 /* Nothing can cancel fdatasync, so a shutdown's snapshot would wait behind all that a slow disk
- * still lacks. So this writes pieces until the disk gains on the writers. Returns 0 or an errno. */
+ * still lacks. So this writes pieces until the rest is short, at the rate that they have shown.
+ * Returns 0 or an errno. */
 static int
 write_back(struct aof *a, int fd)
 {
     struct stat file;
-    uint64_t at = atomic_load(&a->by_default.written_back), last_pass = 0;
-    while (fstat(fd, &file) == 0 && (uint64_t)file.st_size > at + PIECE_BYTES) {
+    const uint64_t first = atomic_load(&a->by_default.written_back);
+    const int64_t began_ns = clock_ns();
+    for (uint64_t at = first; fstat(fd, &file) == 0; at += PIECE_BYTES) {
         const uint64_t end = (uint64_t)file.st_size;
-        if (end - at < last_pass && !a->pausing)
+        if (end > at + PIECE_BYTES && a->pausing)
+            return ECANCELED;
+        if (end <= at + PIECE_BYTES ||
+            (double)(end - at) * (double)(clock_ns() - began_ns) < (double)(at - first) * SYNC_NS) {
+            atomic_store(&a->by_default.written_back, end);
             break;
-        last_pass = end - at;
-        for (uint64_t n; at < end; at += n) {
-            n = MIN(end - at, PIECE_BYTES);
-            if (a->pausing)
-                return ECANCELED;
-            if (sync_file_range(fd, (off_t)at, (off_t)n, SYNC_FILE_RANGE_WRITE) != 0)
-                return 0; /* the system lacks this call, or fdatasync fails too */
-            if (sync_file_range(fd, (off_t)at, (off_t)n, SYNC_FILE_RANGE_WAIT_BEFORE) != 0)
-                return errno; /* the kernel reports a failed write only once */
         }
-        atomic_store(&a->by_default.written_back, at);
+        if (sync_file_range(fd, (off_t)at, PIECE_BYTES, SYNC_FILE_RANGE_WRITE) != 0)
+            break; /* the system lacks this call, or fdatasync fails too */
+        if (sync_file_range(fd, (off_t)at, PIECE_BYTES, SYNC_FILE_RANGE_WAIT_BEFORE) != 0)
+            return errno; /* the kernel reports a failed write only once */
     }
     return 0;
 }
@@ -366,7 +367,7 @@ static int
 work_delete(struct aof *a)
 {
     aof_dir_close(&a->dir);
-    return aof_delete(a->p->dir_path, a->p->append_dir, a->p->append_name);
+    return aof_delete(a->p->dir_path, a->p->append_dir, a->p->append_name, &shared_of(a)->manifest);
 }
 
 /* A log that cannot be deleted is replaced by the next base, or kept by the next start. */

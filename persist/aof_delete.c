@@ -44,12 +44,14 @@ delete_parts(DIR *log, const char *prefix)
 }
 
 int
-aof_delete(const char *dir, const char *append_dir, const char *prefix)
+aof_delete(
+    const char *dir, const char *append_dir, const char *prefix, const struct kept_file *manifest)
 {
     char path[PATH_MAX];
     snprintf(path, sizeof path, "%s/%s", dir, append_dir);
-    DIR *log = opendir(path);
-    const int error = log ? delete_parts(log, prefix) : errno == ENOENT ? 0 : errno;
+    const bool is_other = aof_dir_has_other_manifest(AT_FDCWD, path, prefix, manifest);
+    DIR *log = is_other ? NULL : opendir(path);
+    const int error = log ? delete_parts(log, prefix) : is_other || errno == ENOENT ? 0 : errno;
     if (log)
         closedir(log);
     if (error) {

@@ -81,9 +81,8 @@ is_missing(const struct aof_dir *d, const char *name)
 
 /* A share may renumber a file that nobody has open, and `touch` changes its time: neither alone makes it another one. */
 static bool
-is_other_manifest(const struct aof_dir *d, struct kept_file now)
+is_other_manifest(const struct kept_file *was, struct kept_file now)
 {
-    const struct kept_file *was = &d->manifest_file;
     return now.inode != 0 && (now.bytes != was->bytes || (now.inode != was->inode && now.changed_ns / 1000000000 != was->changed_ns / 1000000000));
 }
 
@@ -91,7 +90,15 @@ bool
 aof_dir_is_replaced(const struct aof_dir *d)
 {
     char name[AOF_NAME_MAX + 1];
-    return !leads_to(d, d->data_dir, d->name, d->fd) || (aof_name_manifest(name, d->prefix) && is_other_manifest(d, kept_stat(d->fd, name)));
+    return !leads_to(d, d->data_dir, d->name, d->fd) || (aof_name_manifest(name, d->prefix) && is_other_manifest(d->manifest_file, kept_stat(d->fd, name)));
+}
+
+bool
+aof_dir_has_other_manifest(int data_dir, const char *name, const char *prefix, const struct kept_file *was)
+{
+    char manifest[AOF_NAME_MAX + 1], path[PATH_MAX];
+    return was->inode != 0 && aof_name_manifest(manifest, prefix) && snprintf(path, sizeof path, "%s/%s", name, manifest) < PATH_MAX &&
+        is_other_manifest(was, kept_stat(data_dir, path));
 }
 
 /* The file's path from the data directory. False: it is too long. */
@@ -132,7 +139,7 @@ aof_dir_is_intact(struct aof_dir *d, int fd, int64_t sequence, uint64_t bytes, b
         return true;
     const struct kept_file manifest = kept_stat(d->fd, name);
     const struct aof_file *last = aof_manifest_last_increment(&d->manifest);
-    if (is_other_manifest(d, manifest))
+    if (is_other_manifest(d->manifest_file, manifest))
         return false;
     if (!last || last->sequence != sequence)
         return true; /* an increment that is not named yet needs no other part */
@@ -170,7 +177,7 @@ write_manifest_file(struct aof_dir *d, const struct buf *text, const char *name)
     if (error)
         unlinkat(d->fd, temp, 0);
     else
-        d->manifest_file = kept_stat(d->fd, name);
+        *d->manifest_file = kept_stat(d->fd, name);
     d->unsure = error == 0 && !fd_sync_names(d->fd);
     return d->unsure ? fail(d, "sync the directory of", name) : error;
 }
@@ -231,7 +238,7 @@ read_manifest(struct aof_dir *d)
     errno = ENAMETOOLONG;
     if (!aof_name_manifest(name, d->prefix))
         return fail(d, "build the manifest name for", d->prefix);
-    d->manifest_file = kept_stat(d->fd, name);
+    *d->manifest_file = kept_stat(d->fd, name);
     int fd = openat(d->fd, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0)
         return errno == ENOENT ? 0 : fail(d, "open the manifest", name);

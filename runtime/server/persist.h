@@ -113,6 +113,7 @@ struct persist_default_log_sh {
     _Atomic uint32_t takes_room; /* S: 1: a save has found the disk full, and waits until that log is deleted */
     _Atomic uint64_t pauses;     /* S: pauses that were reported */
     _Atomic uint64_t stops;      /* S: times that the log has given up its records and its base, for whatever reason */
+    struct kept_file manifest;   /* S (file thread): that it last read or wrote, of any log; all 0: none. The master reads it at the end */
 };
 
 /* Values of persist_sh.rewrite_runs. */

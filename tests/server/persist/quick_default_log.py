@@ -3,6 +3,7 @@
 work as they do without a log."""
 import contextlib
 import glob
+import itertools
 import os
 import pathlib
 import shutil
@@ -314,6 +315,35 @@ def unused_server_does_not_pass_over_an_older_log_of_redis():
         assert restarted(server) == "logged"
 
 
+def log_that_replaces_a_running_one_is_kept():
+    def pause(server):
+        assert server.command("CONFIG", "SET", "appendonly", "no") == "OK"
+        harness.wait_for("the end of the log", lambda: not runs(server))
+
+    def begin_anew(server):
+        assert server.command("CONFIG", "SET", "appendonly", "auto") == "OK"
+        put(server, "later")
+        harness.wait_for("the move", lambda: glob.glob(server.dir + "/appendonlydir.kept-*"))
+
+    with harness.Redis("--appendonly", "yes", "--appendfsync", "always") as redis:
+        put(redis, "precious")
+        for before, after in itertools.product((None, pause), (None, begin_anew)):
+            with default_server() as server:
+                await_log(server)
+                if before:
+                    before(server)
+                shutil.copytree(redis.dir + "/appendonlydir", server.dir + "/new")
+                for path in pathlib.Path(server.dir, "new").iterdir():
+                    os.utime(path, (1, 1))
+                os.rename(server.dir + "/appendonlydir", server.dir + "/own")
+                os.rename(server.dir + "/new", server.dir + "/appendonlydir")
+                if after:
+                    after(server)
+                server.stop()
+                logs = pathlib.Path(server.dir).glob("appendonlydir*/*.incr.aof")
+                assert any(b"precious" in log.read_bytes() for log in logs), (before, after)
+
+
 def tool_that_sets_only_what_differs_gets_its_log():
     with default_server() as server:
         for name, value in ("appendonly", "yes"), ("save", ""):
@@ -379,6 +409,7 @@ def main():
                  save_removes_deleted_values_from_the_log, lone_log_does_not_return_for_ever,
                  log_that_cannot_run_names_the_way_out, later_log_of_redis_is_not_passed_over,
                  unused_server_does_not_pass_over_an_older_log_of_redis,
+                 log_that_replaces_a_running_one_is_kept,
                  copy_of_the_directory_restores_its_newest_data,
                  tool_that_sets_only_what_differs_gets_its_log):
         harness.case(case)

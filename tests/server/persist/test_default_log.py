@@ -148,6 +148,18 @@ def paused_log_stops_waiting_for_a_slow_disk():
         assert int(server.command("GET", "n")) == last
 
 
+def burst_above_the_rate_of_the_disk_pauses_no_log():
+    """The disk lags by two seconds at most."""
+    with small_disk.slow(512, 10) as disk, harness.Kvstash(
+            "--dir", disk, "--auto-aof-rewrite-percentage", "0", saves=True) as server:
+        await_log(server)
+        began = time.monotonic()
+        for megabytes in range(1, 81):
+            write(server, 1, 100000)
+            time.sleep(max(0, began + megabytes / 11.5 - time.monotonic()))
+        assert "is paused" not in server.read_log()
+
+
 def stopped_persister():
     """Nobody reads the rings. Short records fill a ring, and long ones the region."""
     for value_bytes, megabytes, pause in (100, 10, "slow"), (100000, 200, "memory"):
@@ -404,6 +416,7 @@ def main():
                  full_sync_takes_the_room_of_the_log, an_import_leaves_room_for_its_snapshot,
                  bgsave_that_needs_the_room_of_the_log_keeps_its_data,
                  paused_log_stops_waiting_for_a_slow_disk,
+                 burst_above_the_rate_of_the_disk_pauses_no_log,
                  unfinished_first_base_gives_its_room_back, files_that_are_being_copied_in_stay):
         try:
             harness.case(case)
