@@ -202,12 +202,14 @@ from_log(struct boot_choice *c, const struct boot_facts *f, const char *why)
 }
 
 /* May another program, such as Redis with appendonly yes, have written the log after the snapshot? Its files tell no position, and a
- * copy changes their times. So the operator must choose. A package's first start leaves an empty snapshot, whose time proves nothing. */
+ * copy changes their times. So the operator must choose. A package's first start leaves an empty snapshot, whose time proves nothing.
+ * A cache is often empty, and leaves that log where it is. */
 static bool
-may_be_later_foreign_log(const struct survey_file *log, const struct survey_file *rdb)
+may_be_later_foreign_log(const struct boot_facts *f, const struct survey_file *log)
 {
+    const struct survey_file *rdb = &f->files->rdb;
     return log->there && !log->why[0] && (!log->ours || log->continued) && rdb->there &&
-        (!rdb->ours || rdb->is_empty || log->written_ns > rdb->written_ns);
+        (!rdb->ours || (rdb->is_empty && f->default_log) || log->written_ns > rdb->written_ns);
 }
 
 static void
@@ -224,7 +226,7 @@ from_snapshot(struct boot_choice *c, const struct boot_facts *f, const char *why
     const struct survey_file *log = s->log.there ? &s->log : &s->log_old;
     if (s->rdb.why[0])
         say(c, BOOT_REFUSE, "%s", s->rdb.why);
-    else if (f->allows_log && may_be_later_foreign_log(log, &s->rdb))
+    else if (f->allows_log && may_be_later_foreign_log(f, log))
         say(c, BOOT_REFUSE, "another program wrote the append-only file %s, which may be newer than the snapshot %s; to load the "
             "append-only file, set appendonly yes; to load the snapshot, move the append-only file away", log->path, s->rdb.path);
     else if (s->rdb.there)

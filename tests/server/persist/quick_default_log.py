@@ -308,6 +308,12 @@ def unused_server_does_not_pass_over_an_older_log_of_redis():
         await_log(server)
         server.stop()
         shutil.copytree(redis.dir + "/appendonlydir", server.dir + "/appendonlydir")
+        server.options += ["--maxmemory-policy", "allkeys-lru"]  # a cache may be empty at any stop
+        for path in pathlib.Path(server.dir, "appendonlydir").iterdir():
+            os.utime(path, (1, 1))
+        assert restarted(server) is None
+        server.stop()
+        del server.options[-2:]
         with contextlib.suppress(AssertionError):
             server.start()
         assert server.wait_end() != 0 and "set appendonly yes" in server.read_log()
