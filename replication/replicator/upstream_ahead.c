@@ -92,6 +92,7 @@ read_ahead(struct upstream *l, struct buf *to, uint64_t from)
         return false;
     const ssize_t n = connect_receive_into(&l->link, to, RECEIVE_BYTES);
     if (n > 0) {
+        l->has_read_ahead = true;
         replicator_count(l->r, (size_t)n, 0);
         atomic_store(&l->sh->heard_ms, clock_ms());
     }
@@ -175,6 +176,10 @@ upstream_ahead_catch_up(struct upstream *l)
     l->slow.due_ns = 0;
     if (upstream_is_ahead(l))
         replace_completeness(l, VOTES_COMPLETE_AHEAD, 1);
+    if (l->has_read_ahead && buf_pending(&l->link.in) == 0) {
+        buf_clear(&l->link.in, 2 * RECEIVE_BYTES);
+        l->has_read_ahead = false;
+    }
     if (received_offset(l) - l->sh->applied >= LARGE_BYTES && has_list(l) &&
         clock_ns() - l->told_busy_ns >= BUSY_REPEAT_NS)
         report_busy(l, clock_ns());

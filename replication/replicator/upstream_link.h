@@ -58,6 +58,7 @@ struct upstream {
     struct oom_resync oom;           /* the stream has found no memory */
     /* ---- upstream_ahead.c ---- */
     uint64_t told_received;   /* the last REPLCONF kvstash-received */
+    bool has_read_ahead;      /* so link.in may have grown, and has not been freed since */
     int64_t told_busy_ns;     /* the last REPLCONF kvstash-busy */
     uint64_t batch_input_end; /* the offset at which link.in ends, while a batch runs */
     struct buf after_batch;   /* received since that batch began */

@@ -13,6 +13,7 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import cluster  # noqa: E402
 import cluster_nodes  # noqa: E402
 import contained  # noqa: E402
+import counts  # noqa: E402
 import exporting  # noqa: E402
 import harness  # noqa: E402
 import tls_parts  # noqa: E402
@@ -141,6 +142,17 @@ def a_long_write_delays_no_other_write(primary, replica):
         c.command("READONLY")  # for a cluster
         assert c.command("GET", "other") == b"%d" % count
         assert c.command("ZCARD", "{long}sum") == LONG_MEMBERS
+
+
+def the_memory_for_reading_ahead_goes_back(primary, replica):
+    replicator = int(replica.info("processes")["replicator"].split("pid=")[1].split(",")[0])
+    before_kib = counts.field(replicator, "status", "RssAnon")
+    write_for_long(primary)
+    with primary.connect() as c:
+        assert set(c.pipeline([("SET", "other", bytes(200000))] * 200)) == {"OK"}
+        assert c.command("WAIT", 1, 0) == 1
+    harness.wait_for("the free", lambda: counts.field(
+        replicator, "status", "RssAnon") < before_kib + 8192)
 
 
 def long_writes_in_a_row_keep_the_replica_listed(sentinel, primary):
@@ -369,6 +381,7 @@ def main():
             harness.case(a_script_on_the_replica_delays_no_write, primary, replica, command)
         harness.case(a_large_value_and_a_save_keep_the_replica_listed, sentinel, primary, replica)
         harness.case(a_long_write_delays_no_other_write, primary, replica)
+        harness.case(the_memory_for_reading_ahead_goes_back, primary, replica)
         harness.case(long_writes_in_a_row_keep_the_replica_listed, sentinel, primary)
         harness.case(a_lost_replica_pauses_writes_briefly, primary, replica)
         harness.case(a_restarted_replica_is_ready_only_in_sync, primary, replica)
