@@ -265,14 +265,14 @@ def damaged_files():
         server = files.server("--appendonly", "yes")
         os.unlink(increment(server))
         refused(server, "incr.aof: No such file")
-        server = files.server()
+        server = files.server("--appendonly", "no")  # or it would ask what to do with the log
         with open(os.path.join(server.dir, "dump.rdb"), "r+b") as f:
             size = f.seek(-1, 2) + 1
             last = f.read(1)[0]
             f.seek(-1, 2)
             f.write(bytes([last ^ 1]))
         refused(server, "dump.rdb: byte %d: the checksum" % (size - 8))
-        server = files.server()
+        server = files.server("--appendonly", "no")
         with open(os.path.join(server.dir, "dump.rdb"), "r+b") as f:
             f.truncate(1000)
         status, log = status_and_log(server)
@@ -281,7 +281,7 @@ def damaged_files():
         assert status == 1 and found and int(found.group(1)) <= 1000, log
         with open(os.path.join(files.saved, "dump.rdb"), "wb") as f:
             f.write(b"something else")
-        refused(files.server(), "dump.rdb: ")
+        refused(files.server("--appendonly", "no"), "dump.rdb: ")
 
 
 def flip(path, at):
