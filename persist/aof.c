@@ -241,7 +241,7 @@ open_dir(struct aof *a)
     if (a->dir.fd >= 0)
         return 0;
     a->dir.snapshot_mode = file_mode_after(a->p->dir, a->p->shared->seen.name);
-    a->dir.manifest_file = &a->p->shared->default_log.manifest;
+    a->dir.known = &a->p->shared->default_log.manifest;
     int error = aof_dir_open(&a->dir, a->p->dir, a->p->append_dir, a->p->append_name);
     if (error == 0)
         file_aside_sweep(a->dir.fd);

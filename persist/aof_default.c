@@ -39,6 +39,7 @@
 #define DISK_MARGIN_BYTES (16u << 20)
 #define PIECE_BYTES (4u << 20)      /* of the file, that a sync gives to the disk at once */
 #define SYNC_NS (3 * SECOND_NS)     /* that its last step, fdatasync, may be expected to take */
+#define CLEAN_NS 5000000            /* a quicker piece may have been on the disk already */
 #define SMALL_BASE_BYTES (1u << 20) /* such a base costs next to nothing */
 #define BACKUP_NS (10 * SECOND_NS)  /* a job that has sent SAVE may copy the directory meanwhile */
 #define BACKUPS_NS (60 * SECOND_NS) /* further saves delay the base for so long at most */
@@ -295,20 +296,21 @@ aof_default_lacks_room(const struct aof *a, int dir)
 }
 
 /* Nothing can cancel fdatasync, so a shutdown's snapshot would wait behind all that a slow disk
- * still lacks. So this writes pieces until the rest is short, at the rate that they have shown.
+ * still lacks. So this writes pieces until the rest is short, at the rate of the last one.
  * Returns 0 or an errno. */
 static int
 write_back(struct aof *a, int fd)
 {
     struct stat file;
-    const uint64_t first = atomic_load(&a->by_default.written_back);
-    const int64_t began_ns = clock_ns();
-    for (uint64_t at = first; fstat(fd, &file) == 0; at += PIECE_BYTES) {
+    int64_t piece_ns = 0;
+    for (uint64_t at = atomic_load(&a->by_default.written_back); fstat(fd, &file) == 0;
+         at += PIECE_BYTES) {
         const uint64_t end = (uint64_t)file.st_size;
+        const int64_t began_ns = clock_ns();
         if (end > at + PIECE_BYTES && a->pausing)
             return ECANCELED;
         if (end <= at + PIECE_BYTES ||
-            (double)(end - at) * (double)(clock_ns() - began_ns) < (double)(at - first) * SYNC_NS) {
+            (piece_ns > CLEAN_NS && (int64_t)((end - at) / PIECE_BYTES) < SYNC_NS / piece_ns)) {
             atomic_store(&a->by_default.written_back, end);
             break;
         }
@@ -316,6 +318,7 @@ write_back(struct aof *a, int fd)
             break; /* the system lacks this call, or fdatasync fails too */
         if (sync_file_range(fd, (off_t)at, PIECE_BYTES, SYNC_FILE_RANGE_WAIT_BEFORE) != 0)
             return errno; /* the kernel reports a failed write only once */
+        piece_ns = clock_ns() - began_ns;
     }
     return 0;
 }

@@ -44,8 +44,8 @@ delete_parts(DIR *log, const char *prefix)
 }
 
 int
-aof_delete(
-    const char *dir, const char *append_dir, const char *prefix, const struct kept_file *manifest)
+aof_delete(const char *dir, const char *append_dir, const char *prefix,
+    const struct persist_manifest_sh *manifest)
 {
     char path[PATH_MAX];
     snprintf(path, sizeof path, "%s/%s", dir, append_dir);

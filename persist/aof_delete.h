@@ -9,12 +9,12 @@
 #ifndef KVSTASH_PERSIST_AOF_DELETE_H
 #define KVSTASH_PERSIST_AOF_DELETE_H
 
-#include "lib/base/kept.h"
+#include "runtime/server/persist.h"
 
 /* The texts are the parameters dir, appenddirname and appendfilename. A log that somebody has put
  * in the place of the one with `manifest` stays. Waits for the disk. Returns 0, also if there is no
  * such log; or an errno, which it has logged. */
-int aof_delete(
-    const char *dir, const char *append_dir, const char *prefix, const struct kept_file *manifest);
+int aof_delete(const char *dir, const char *append_dir, const char *prefix,
+    const struct persist_manifest_sh *manifest);
 
 #endif

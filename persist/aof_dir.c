@@ -90,15 +90,15 @@ bool
 aof_dir_is_replaced(const struct aof_dir *d)
 {
     char name[AOF_NAME_MAX + 1];
-    return !leads_to(d, d->data_dir, d->name, d->fd) || (aof_name_manifest(name, d->prefix) && is_other_manifest(d->manifest_file, kept_stat(d->fd, name)));
+    return !leads_to(d, d->data_dir, d->name, d->fd) || (aof_name_manifest(name, d->prefix) && is_other_manifest(&d->known->file, kept_stat(d->fd, name)));
 }
 
 bool
-aof_dir_has_other_manifest(int data_dir, const char *name, const char *prefix, const struct kept_file *was)
+aof_dir_has_other_manifest(int data_dir, const char *name, const char *prefix, const struct persist_manifest_sh *was)
 {
     char manifest[AOF_NAME_MAX + 1], path[PATH_MAX];
-    return was->inode != 0 && aof_name_manifest(manifest, prefix) && snprintf(path, sizeof path, "%s/%s", name, manifest) < PATH_MAX &&
-        is_other_manifest(was, kept_stat(data_dir, path));
+    return was->is_known && aof_name_manifest(manifest, prefix) && snprintf(path, sizeof path, "%s/%s", name, manifest) < PATH_MAX &&
+        is_other_manifest(&was->file, kept_stat(data_dir, path));
 }
 
 /* The file's path from the data directory. False: it is too long. */
@@ -139,7 +139,7 @@ aof_dir_is_intact(struct aof_dir *d, int fd, int64_t sequence, uint64_t bytes, b
         return true;
     const struct kept_file manifest = kept_stat(d->fd, name);
     const struct aof_file *last = aof_manifest_last_increment(&d->manifest);
-    if (is_other_manifest(d->manifest_file, manifest))
+    if (is_other_manifest(&d->known->file, manifest))
         return false;
     if (!last || last->sequence != sequence)
         return true; /* an increment that is not named yet needs no other part */
@@ -172,12 +172,14 @@ write_manifest_file(struct aof_dir *d, const struct buf *text, const char *name)
     if (!fd_write_all(fd, buf_head(text), buf_pending(text)) || fsync(fd) != 0)
         error = fail(d, "write the file", temp);
     close(fd);
+    d->known->is_known = false; /* or a successor would take the new manifest for somebody else's */
     if (error == 0 && renameat(d->fd, temp, d->fd, name) != 0)
         error = fail(d, "replace the manifest", name);
     if (error)
         unlinkat(d->fd, temp, 0);
     else
-        *d->manifest_file = kept_stat(d->fd, name);
+        d->known->file = kept_stat(d->fd, name);
+    d->known->is_known = true;
     d->unsure = error == 0 && !fd_sync_names(d->fd);
     return d->unsure ? fail(d, "sync the directory of", name) : error;
 }
@@ -238,7 +240,8 @@ read_manifest(struct aof_dir *d)
     errno = ENAMETOOLONG;
     if (!aof_name_manifest(name, d->prefix))
         return fail(d, "build the manifest name for", d->prefix);
-    *d->manifest_file = kept_stat(d->fd, name);
+    d->known->file = kept_stat(d->fd, name);
+    d->known->is_known = true;
     int fd = openat(d->fd, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0)
         return errno == ENOENT ? 0 : fail(d, "open the manifest", name);

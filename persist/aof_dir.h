@@ -29,7 +29,7 @@ struct aof_dir {
     bool renumbers;               /* the file system gives one file several inode numbers, so they prove nothing */
     char prefix[AOF_NAME_MAX + 1]; /* appendfilename */
     struct aof_manifest manifest; /* as it is on the disk */
-    struct kept_file *manifest_file; /* the file that has it; the caller sets the pointer before aof_dir_open, and it outlasts a close */
+    struct persist_manifest_sh *known; /* the file that has it; the caller sets the pointer before aof_dir_open, and it outlasts a close */
     mode_t snapshot_mode;         /* for a log without files; the caller sets it before aof_dir_open */
     mode_t mode;                  /* of new files, as aof_dir_read_mode found it */
     int64_t checked_sequence;     /* the increment whose content was checked last, */
@@ -59,8 +59,8 @@ void aof_dir_close(struct aof_dir *d);
 bool aof_dir_is_intact(struct aof_dir *d, int fd, int64_t sequence, uint64_t bytes, bool all);
 /* Does the directory's name lead to another directory now, or to none, or has the directory another manifest? */
 bool aof_dir_is_replaced(const struct aof_dir *d);
-/* Has somebody put another manifest in the place of `was`, in the directory `name` below data_dir? False if `was` is no file. */
-bool aof_dir_has_other_manifest(int data_dir, const char *name, const char *prefix, const struct kept_file *was);
+/* Has somebody put another manifest in the place of `was`, in the directory `name` below data_dir? False if `was` is not known. */
+bool aof_dir_has_other_manifest(int data_dir, const char *name, const char *prefix, const struct persist_manifest_sh *was);
 /* Does the directory's name lead to a manifest? */
 bool aof_dir_finds_manifest(const struct aof_dir *d);
 /* Sets `mode` to that of the strictest file of the log, so that an operator's chmod outlasts a rewrite. */

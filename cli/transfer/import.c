@@ -112,7 +112,7 @@ take(struct import *m, struct item *item, const char **why)
     if (filter_cuts(&m->filter, item))
         return import_pipe_reject(&m->pipe, item, FILTER_CUTS);
     m->split_rules += m->o->cluster && import_splits_rule(item);
-    if (item->kind == ITEM_KEY && import_pipe_is_expired(&m->pipe, item))
+    if (item->kind == ITEM_KEY && m->source->is_base && import_pipe_is_expired(&m->pipe, item))
         import_expiries_add_key(&m->expiries, item);
     if (item->kind != ITEM_COMMAND)
         return import_pipe_put(&m->pipe, item);

@@ -45,6 +45,7 @@ struct source {
     uint64_t fingerprint; /* of a file: tells whether it is the one that an import began with */
     bool is_cut;          /* known at its end: JSON lines lack the last line of an export (value_json.h), as `note` says; or an RDB lacks its end */
     bool is_rdb;          /* known at its first item, or at its end */
+    bool is_base;         /* known at its first item: commands may follow this RDB */
     enum source_writer writer; /* known at its end */
     struct source_missing missing;
     struct buf dictionary; /* of a compressed server's RDB, once its keys are read; else empty */

@@ -84,6 +84,7 @@ judge_rdb(struct files *f, const struct file_map *m)
     enum source_result result = SOURCE_ITEM;
     f->vouched = fits && f->rdb.sum != 0;
     f->source.is_cut |= item == RDB_IN_WRONG;
+    f->source.is_base = f->at + 1 < f->parts || (item == RDB_IN_END && f->rdb.r.at < m->n);
     if (!fits && f->trust)
         snprintf(f->source.warning, SOURCE_ERROR_MAX, "%.300s: the RDB is damaged: the data read from it may be wrong", f->part[f->at].path);
     else if (item == RDB_IN_WRONG)

@@ -105,6 +105,12 @@ struct persist_replaced_sh {
     _Atomic uint64_t wants_room;   /* C: 1: a full sync has found the disk full */
 };
 
+/* The manifest that the persister's file thread last read or wrote. The master reads this when the persister has exited. */
+struct persist_manifest_sh {
+    _Atomic bool is_known; /* S: false before the first look, and while the thread replaces the manifest */
+    struct kept_file file; /* S: all 0: the directory had none */
+};
+
 /* The log of `appendonly auto` (default_log.h). The master fills this in at each start. */
 struct persist_default_log_sh {
     _Atomic uint32_t pause;      /* C: enum default_log_pause; the persister clears it when a new base stands */
@@ -113,7 +119,7 @@ struct persist_default_log_sh {
     _Atomic uint32_t takes_room; /* S: 1: a save has found the disk full, and waits until that log is deleted */
     _Atomic uint64_t pauses;     /* S: pauses that were reported */
     _Atomic uint64_t stops;      /* S: times that the log has given up its records and its base, for whatever reason */
-    struct kept_file manifest;   /* S (file thread): that it last read or wrote, of any log; all 0: none. The master reads it at the end */
+    struct persist_manifest_sh manifest; /* of any kind of log */
 };
 
 /* Values of persist_sh.rewrite_runs. */

@@ -331,9 +331,17 @@ def log_that_replaces_a_running_one_is_kept():
         put(server, "later")
         harness.wait_for("the move", lambda: glob.glob(server.dir + "/appendonlydir.kept-*"))
 
+    def pause_until_deleted(server):
+        put(server, "own")
+        pause(server)
+        assert server.command("SAVE") == "OK"
+        harness.wait_for("the deletion", lambda: not os.path.exists(server.dir + "/appendonlydir"))
+        os.mkdir(server.dir + "/appendonlydir")
+
     with harness.Redis("--appendonly", "yes", "--appendfsync", "always") as redis:
         put(redis, "precious")
-        for before, after in itertools.product((None, pause), (None, begin_anew)):
+        for before, after in itertools.product((None, pause, pause_until_deleted),
+                                               (None, begin_anew)):
             with default_server() as server:
                 await_log(server)
                 if before:
