@@ -87,16 +87,29 @@ fields_of(const struct item *c)
     return f;
 }
 
-/* These commands of an export have no key after their first argument, only values. */
-static bool
-has_one_key(const struct item *c)
+struct search {
+    const struct import_expiries *x;
+    uint64_t db;
+    bool has_found;
+};
+
+static void
+look_up_key(void *arg, struct resp_arg key)
 {
-    static const char *const names[] = {"RPUSH", "ZADD", "ARMSET", "ARSEEK", "XADD", "XSETID",
-        "XCLAIM", "XTRIM", "XDEL", "RESTORE", "SET"};
-    bool has = false;
-    for (size_t i = 0; i < sizeof names / sizeof *names && !has; i++)
-        has = is(c, names[i]);
-    return has;
+    struct search *s = arg;
+    s->has_found |= key_set_has(&s->x->keys, s->db, key) || key_set_has(&s->x->owners, s->db, key);
+}
+
+/* A word that names an expired key may be a value, as in an index, so the server tells the keys. */
+static bool
+has_expired_key(const struct import_expiries *x, const struct item *c)
+{
+    struct search s = {
+        .x = x, .db = c->db, .has_found = x->keys.has_failed || x->owners.has_failed};
+    if (!names_any(&x->keys, c->db, c, 1, c->argc, 1) &&
+        !names_any(&x->owners, c->db, c, 1, c->argc, 1))
+        return false;
+    return !command_filter_each_key(x->commands, &x->address, c, look_up_key, &s) || s.has_found;
 }
 
 /* An export writes a hash or set in turns of HSET or SADD and of expiries, so the commands that
@@ -104,20 +117,16 @@ has_one_key(const struct item *c)
 static bool
 uses_expired(const struct import_expiries *x, const struct item *c)
 {
-    if (is(c, "HDEL") || is(c, "SREM") || is(c, "FUNCTION"))
+    if (is(c, "HDEL") || is(c, "SREM"))
         return false;
-    if (is(c, "XGROUP"))
-        return c->argc > 2 && names_any(&x->keys, c->db, c, 2, 3, 1);
-    if (is(c, "HSET") || is(c, "PEXPIREAT") || has_one_key(c))
+    if (is(c, "HSET") || is(c, "PEXPIREAT"))
         return names_any(&x->keys, c->db, c, 1, 2, 1);
     if (times_fields(c) || is(c, "SADD")) {
         const struct fields f = fields_of(c);
         return names_any(&x->keys, c->db, c, 1, 2, 1) ||
             names_any(&x->fields, f.db, c, f.first, c->argc, f.step);
     }
-    /* any argument may be a key, as in SUNIONSTORE */
-    return names_any(&x->keys, c->db, c, 1, c->argc, 1) ||
-        names_any(&x->owners, c->db, c, 1, c->argc, 1);
+    return has_expired_key(x, c);
 }
 
 static void

@@ -9,15 +9,17 @@
 #ifndef KVSTASH_CLI_IMPORT_EXPIRIES_H
 #define KVSTASH_CLI_IMPORT_EXPIRIES_H
 
-#include "cli/transfer/item.h"
+#include "cli/transfer/command_filter.h"
 #include "cli/transfer/key_set.h"
 
-/* Zeroed is empty. */
+/* The caller sets the first two fields, and zeroes the others. */
 struct import_expiries {
-    struct key_set keys;   /* that have expired */
-    struct key_set owners; /* keys with an expired field or member */
-    struct key_set fields; /* these; in place of a database each has a hash of its key */
-    uint64_t late;         /* commands that have used any of them */
+    struct command_filter *commands; /* stays the caller's */
+    struct link_address address;     /* of the target, which tells the keys of a command */
+    struct key_set keys;             /* that have expired */
+    struct key_set owners;           /* keys with an expired field or member */
+    struct key_set fields;           /* these; in place of a database each has a hash of its key */
+    uint64_t late;                   /* commands that have used any of them */
 };
 
 /* The import has left out this key, because its time has passed. */

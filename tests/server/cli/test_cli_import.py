@@ -376,7 +376,7 @@ def passed_times(server, top):
         write_log(path, [["FLUSHALL"], *hash_and_set[:2], ["PEXPIREAT", "h", "4102444800000"], ["HSET", "h", "g", "1"]])
         assert "1 commands came after" in run(target, "import", path, status=1)
         write_log(path, [["SET", "a", "1", "PXAT", "1"], ["RPUSH", "l", "a"], ["ZADD", "z", "1", "a"], ["XADD", "x", "1-1", "a", "a"],
-                         ["XGROUP", "CREATE", "x", "a", "0"]])
+                         ["XGROUP", "CREATE", "x", "a", "0"], ["LPUSH", "l", "a"], ["ZREM", "z", "a"], ["HSETNX", "h", "a", "a"]])
         run(target, "import", path)  # an index may name a key that has expired
 
 
