@@ -4,7 +4,7 @@
  * handshake OpenSSL does not read ahead, so the later records stay whole for tls13.c. Afterwards
  * each read is decrypted completely, so no plain text waits inside OpenSSL.
  *
- * When the master has changed the vault, the next new connection renews the context. Existing
+ * When the master has changed the vault, the next handshake renews the context. Existing
  * connections keep theirs.
  */
 #include "worker/tls.h"
@@ -15,7 +15,6 @@
 #include <openssl/rand.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 
 #include "lib/base/tls/tls_vault.h"
 #include "lib/base/xassert.h"
@@ -25,8 +24,7 @@
 
 #define SEAL_BYTES (256u << 10) /* encrypted at once: as much as a socket takes */
 #define TURN_STEPS 2u           /* of handshakes in one turn: each may take a millisecond */
-#define SILENCE_S 5.0           /* in a handshake */
-#define HANDSHAKE_S 30.0        /* all of it */
+#define HANDSHAKE_S 60.0        /* a client that begins thousands at once is slow in each */
 #define OPENSSL_BYTES 20480     /* that it holds for a silent connection: 15,000 to 25,000 */
 #define CIPHER_BYTES 2560       /* the same of the two ciphers of TLS 1.3: 1,200 to 2,600 */
 #define READ_BYTES (32u << 10)
@@ -474,17 +472,12 @@ bool
 tls_is_over(struct conn *c, ev_tstamp now)
 {
     const struct tls_conn *t = c->tls;
-    char byte;
     if (t->up)
         return t->ended && !c->list && !c->parked && !c->held &&
             !(c->session.flags & SESSION_WAITS) && conn_unsent(c) == 0;
-    if (!t->heard) /* pools such as Jedis's begin the handshake with the first request */
+    /* Pools such as Jedis's begin the handshake only with the first request. */
+    if (!t->heard || now - t->heard_at < HANDSHAKE_S)
         return false;
-    if (now - c->active < SILENCE_S && now - t->heard_at < HANDSHAKE_S)
-        return false;
-    if (now - t->heard_at < HANDSHAKE_S &&
-        recv(c->session.fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 1)
-        return false; /* this worker is late, not the client */
     disconnect_tls(c, "the client stalled during the handshake");
     return true;
 }
