@@ -17,6 +17,8 @@
 
 #define BATCH_BYTES (1u << 20) /* the target's readers wait for a whole batch */
 #define BATCH_COMMANDS 2000u
+/* While slots move, each batch needs a survey. A distant source would outrun usual batches. */
+#define BY_VALUE_TIMES 8u
 #define ROUND_MS 10   /* at least so long from one round to the next, when it has caught up */
 #define STORE_MS 1000 /* an idle shard's position must stay in the backlog, and its time fresh */
 #define QUIET_MS 100
@@ -246,8 +248,10 @@ take_stream(struct move_follow *f, unsigned shard)
 {
     struct move_stream *s = &f->stream[shard];
     const unsigned streams = move_side_count(f->from);
-    const uint64_t last = s->at.offset + BATCH_BYTES / streams;
-    const size_t most = f->batch.commands + BATCH_COMMANDS * move_side_count(f->to) / streams;
+    const unsigned times = is_by_command(f) ? 1 : BY_VALUE_TIMES;
+    const uint64_t last = s->at.offset + times * BATCH_BYTES / streams;
+    const size_t most = f->batch.commands +
+        times * BATCH_COMMANDS * move_side_count(f->to) / streams;
     while (s->source.multi ||
         (s->at.offset < s->end && s->at.offset < last && f->batch.commands < most))
         if (!take_next(f, shard))

@@ -34,20 +34,34 @@ def there_and_back(old, new):
         assert not [(k, filled[k], found.get(k)) for k in filled if filled[k] != found.get(k)][:1]
 
 
-def a_backlog_takes_few_round_trips():
+def surveys_for_a_backlog(source, target, tool):
     """Their number limits the rate of writes that a distant site can follow."""
+    tool.process.send_signal(signal.SIGSTOP)
+    with source.connect() as c:
+        for _ in range(100):
+            c.pipeline([("INCR", "n")] * 2000)
+    assert source.command("CONFIG", "RESETSTAT") == "OK"
+    tool.process.send_signal(signal.SIGCONT)
+    harness.wait_for("all writes", lambda: target.command("GET", "n") == b"200000")
+    return int(re.match(r"calls=(\d+)", source.info("commandstats")["cmdstat_info"])[1])
+
+
+def a_backlog_takes_few_round_trips():
     with moving.single() as old, moving.single() as new, Tool(old, new) as tool:
-        source, target = old.servers[0], new.servers[0]
         tool.says("following")
-        tool.process.send_signal(signal.SIGSTOP)
-        with source.connect() as c:
-            for _ in range(100):
-                c.pipeline([("INCR", "n")] * 2000)
-        assert source.command("CONFIG", "RESETSTAT") == "OK"
-        tool.process.send_signal(signal.SIGCONT)
-        harness.wait_for("all writes", lambda: target.command("GET", "n") == b"200000")
-        calls = source.info("commandstats")["cmdstat_info"]
-        assert int(re.match(r"calls=(\d+)", calls)[1]) < 30, calls
+        assert surveys_for_a_backlog(old.servers[0], new.servers[0], tool) < 30
+
+
+def a_backlog_beside_an_open_slot_takes_few_round_trips():
+    """Usual batches would need 300."""
+    with moving.kvstash_cluster(3) as old, moving.single() as new, Tool(old, new) as tool:
+        tool.says("following")
+        slot = cluster.slot_of("n") + 1
+        owner = moving.owner_of(old, slot)
+        other = next(n for n in old.servers if n is not owner)
+        assert other.ask("CLUSTER", "SETSLOT", slot, "IMPORTING", owner.id()) == "OK"
+        assert owner.ask("CLUSTER", "SETSLOT", slot, "MIGRATING", other.id()) == "OK"
+        assert surveys_for_a_backlog(owner, new.servers[0], tool) < 150
 
 
 def a_comparison_takes_few_round_trips():
@@ -370,6 +384,7 @@ def main():
     wanted = set(sys.argv[1:])
     for case in (
         a_backlog_takes_few_round_trips,
+        a_backlog_beside_an_open_slot_takes_few_round_trips,
         a_comparison_takes_few_round_trips,
         a_full_target_is_not_said_to_lack_a_type,
         redis_and_group,
