@@ -322,14 +322,13 @@ takes_kinds(struct contents *c)
 {
     struct move_side *to = c->to;
     struct move_payload room = {0};
-    const struct move_shard *first = to->shard;
-    const bool was_fenced = first->is_fenced;
+    const struct move_shard *fenced = move_fence_find(to);
     bool ok = move_fence_lift(to);
     for (unsigned i = 0; i < c->kinds && ok; i++)
         ok = takes_kind(to, &c->kind[i], &room);
     move_payload_free(&room);
-    const uint64_t tag = first->fence_tag;
-    return (!was_fenced || (move_fence_prepare(to, tag) && move_fence_set(to, tag))) && ok;
+    const uint64_t tag = fenced ? fenced->fence_tag : 0;
+    return (!fenced || (move_fence_prepare(to, tag) && move_fence_set(to, tag))) && ok;
 }
 
 bool

@@ -258,7 +258,7 @@ receive_and_load(struct copy *c)
     if (!restore_pings_begin(&pings, servers))
         return move_fail_as(c->f->fault, servers->error);
     /* move_check_snapshots lifts the fence of an earlier move for a moment. */
-    const bool lifts_fence = c->to->product != MOVE_KVSTASH && c->to->shard[0].is_fenced;
+    const bool lifts_fence = c->to->product != MOVE_KVSTASH && move_fence_find(c->to);
     bool ok = (!lifts_fence || allows_copy(c->to)) && receive(c);
     if (ok && c->to->product != MOVE_KVSTASH)
         ok = move_check_snapshots(c->to, c->checked) && keep_former(c) && import_snapshots(c);

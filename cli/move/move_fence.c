@@ -157,6 +157,15 @@ lift_shard(struct move_side *s, unsigned shard)
     return change_primary(s, shard, 0) && change_replicas(s, shard, 0);
 }
 
+const struct move_shard *
+move_fence_find(const struct move_side *s)
+{
+    for (unsigned i = 0; i < move_side_count(s); i++)
+        if (s->shard[i].is_fenced)
+            return &s->shard[i];
+    return NULL;
+}
+
 bool
 move_fence_lift(struct move_side *s)
 {

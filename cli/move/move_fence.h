@@ -18,6 +18,8 @@
 
 /* Sets is_fenced and fence_tag of a shard whose record has been read. */
 bool move_fence_read(struct move_side *s, unsigned shard);
+/* The first shard that is fenced, or NULL. A shard of Redis loses its fence when it restarts. */
+const struct move_shard *move_fence_find(const struct move_side *s);
 /* Will this login be able to pause and fence the side? It changes nothing. */
 bool move_fence_is_possible(struct move_side *s);
 /* Fences the replicas of Redis and Valkey. That may take seconds, but no client notices it. A replica

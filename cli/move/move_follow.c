@@ -24,6 +24,7 @@
 #define QUIET_MS 100
 #define CLOSING_MS 1000     /* a source that stops closes its stream so soon after its clients */
 #define AT_REST_MS 5000     /* redis-cli opens the next slot of a resharding sooner */
+#define SETTLE_MS 60000     /* a slot that is written only now and then has a quiet round sooner */
 #define SYNC_REPLY_MS 60000 /* the source sends an empty line each second until its snapshot */
 
 /* ---- streams --------------------------------------------------------------------------------- */
@@ -290,6 +291,19 @@ check_rules(struct move_follow *f)
         move_fail(f->fault, MOVE_FAULT_STALE, "time series with rules have moved at the source");
 }
 
+/* Otherwise a busy key would be copied whole for ever, and the target would get no position. */
+static bool
+check_settling(struct move_follow *f)
+{
+    if (!move_slots_await_settling(&f->slots))
+        f->unsettled_ms = 0;
+    else if (f->unsettled_ms == 0 && f->is_caught_up)
+        f->unsettled_ms = clock_ms();
+    return f->unsettled_ms == 0 || clock_ms() - f->unsettled_ms < SETTLE_MS ||
+        move_fail(f->fault, MOVE_FAULT_STALE,
+            "a slot has moved at the source, and clients have written to it ever since");
+}
+
 static bool
 copy_values(struct move_follow *f, struct move_value *values, size_t count)
 {
@@ -419,7 +433,7 @@ move_follow_round(struct move_follow *f)
         return false;
     if (!survey(f))
         return drain(f);
-    if (!check_rules(f) || !take_streams(f, was_by_command))
+    if (!check_rules(f) || !check_settling(f) || !take_streams(f, was_by_command))
         return false;
     note_progress(f);
     if (!copy_unread(f))

@@ -109,6 +109,15 @@ move_slots_settle(struct move_slots *m)
     }
 }
 
+bool
+move_slots_await_settling(const struct move_slots *m)
+{
+    for (int slot = -1; m->is_at_rest && (slot = slot_set_next(&m->by_value, slot)) >= 0;)
+        if (m->claimer[slot] != m->owner[slot])
+            return true;
+    return false;
+}
+
 unsigned
 move_slots_order(
     const uint16_t owner[SLOT_SET_SLOTS], uint16_t shard[MOVE_SHARDS_MAX], uint64_t *checksum)

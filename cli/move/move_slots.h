@@ -10,7 +10,8 @@
  *
  * It settles, with its new owner, in a round that shows it at rest, reaches the end of all streams,
  * and meets none of its keys. The values were read before that round's survey, so the target then
- * has exactly what the owner had at the new position.
+ * has exactly what the owner had at the new position. A slot that is written all the time never
+ * settles; the caller must copy again.
  *
  *     move_slots_begin_survey; move_slots_survey for each shard; move_slots_end_survey
  *     move_slots_is_by_value for each key of the streams, up to offsets from before the survey
@@ -47,6 +48,8 @@ void move_slots_end_survey(struct move_slots *m);
 /* This shard has a key of the slot. True: the caller must read that key's value. */
 bool move_slots_is_by_value(struct move_slots *m, unsigned shard, unsigned slot);
 void move_slots_settle(struct move_slots *m);
+/* Is every slot at rest, but one has not settled with its new owner? */
+bool move_slots_await_settling(const struct move_slots *m);
 
 /* Numbers the owners in the order of their first slots, as primaries.h does: shard[n] is the n-th.
  * Returns how many there are. *checksum goes on over the slots' numbers. */

@@ -312,6 +312,24 @@ def a_series_without_rules_moves_without_a_copy():
         assert tool.process.poll() is None and "copying again" not in tool.output()
 
 
+def a_busy_slot_is_followed_by_commands_again():
+    with moving.kvstash_cluster(3) as old, moving.single() as new, Tool(old, new) as tool:
+        tool.says("following: ")
+        slot, target = cluster.slot_of("n"), new.servers[0]
+        owner = next(n for n in old.servers if n is not moving.owner_of(old, slot))
+        harness.suspend(tool.process.pid)
+        moving.move_slots_at_once(old, slot, slot, owner)
+        load = "redis-benchmark", "-p", str(owner.port), "-c", "1", "-l", "INCR", "n"
+        with subprocess.Popen(load, stdout=subprocess.DEVNULL) as writer:
+            try:
+                harness.wait_for("a write", lambda: owner.command("GET", "n"))
+                tool.process.send_signal(signal.SIGCONT)
+                harness.wait_for("an INCR", lambda: "cmdstat_incr" in target.info("commandstats"))
+            finally:
+                writer.kill()
+        moving.expect_equal(old, new)
+
+
 def know_each_other(nodes):
     ids = [n.command("CLUSTER", "MYID") for n in nodes]
     views = [n.command("CLUSTER", "NODES") for n in nodes]
@@ -386,6 +404,7 @@ def main():
         a_backlog_takes_few_round_trips,
         a_backlog_beside_an_open_slot_takes_few_round_trips,
         a_comparison_takes_few_round_trips,
+        a_busy_slot_is_followed_by_commands_again,
         a_full_target_is_not_said_to_lack_a_type,
         redis_and_group,
         fields_that_expire,

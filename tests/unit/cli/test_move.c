@@ -263,11 +263,13 @@ Test(move, the_old_shards_deletion_never_counts)
         cr_assert(!move_slots_is_by_value(&slots, 0, 1));
         cr_assert(slots.claimer[0] == (i == 0 ? 0 : i == 4 ? 1 : MOVE_NOBODY));
         move_slots_settle(&slots);
+        cr_assert(move_slots_await_settling(&slots) == (i == 4));
         cr_assert(move_slots_is_by_value(&slots, 1, 0), "its keys have not been read yet");
     }
     survey("1-16383", "0");
     move_slots_settle(&slots);
     cr_assert(!move_slots_is_by_value(&slots, 1, 0) && move_slots_is_by_value(&slots, 0, 0));
+    cr_assert(!move_slots_await_settling(&slots), "a new copy would have that stray key again");
 }
 
 Test(move, a_stranger_with_slots_ends_the_survey)
