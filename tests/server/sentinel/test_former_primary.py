@@ -211,7 +211,9 @@ def a_forgotten_sentinel_leaves_a_new_group_alone():
 def expect_the_recorded_primary(sentinel, late, first, second, replica):
     """late: a sentinel whose file names the first server, while a failover waits for the second."""
     harness.wait_for("a switch", lambda: late.names(second) or sentinel.names(first), 60)
-    assert sentinel.names(second)
+    # it gives no address while the late one's former etcd has a claim on the first server
+    harness.wait_for("an address", lambda: sentinel.names(second) or sentinel.names(first), 60)
+    assert not sentinel.names(first)
     second.start()
     replica.start(second)
     for member in first, replica:
