@@ -370,7 +370,11 @@ static int
 work_delete(struct aof *a)
 {
     aof_dir_close(&a->dir);
-    return aof_delete(a->p->dir_path, a->p->append_dir, a->p->append_name, &shared_of(a)->manifest);
+    struct persist_manifest_sh *known = &shared_of(a)->manifest;
+    const int error = aof_delete(a->p->dir_path, a->p->append_dir, a->p->append_name, known);
+    if (error == 0) /* another manifest may get the same inode */
+        known->file = (struct kept_file){0};
+    return error;
 }
 
 /* A log that cannot be deleted is replaced by the next base, or kept by the next start. */

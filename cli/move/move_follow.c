@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "cli/interrupt.h"
 #include "cli/move/move_command.h"
@@ -291,15 +292,16 @@ check_rules(struct move_follow *f)
         move_fail(f->fault, MOVE_FAULT_STALE, "time series with rules have moved at the source");
 }
 
-/* Otherwise a busy key would be copied whole for ever, and the target would get no position. */
+/* Otherwise a busy key would be copied whole for ever, and the target would get no position. A long
+ * round is one chance like any other, and the pause of a switch settles every slot. */
 static bool
-check_settling(struct move_follow *f)
+check_settling(struct move_follow *f, int64_t since_ms)
 {
-    if (!move_slots_await_settling(&f->slots))
+    if (f->notes_keys || !move_slots_await_settling(&f->slots))
         f->unsettled_ms = 0;
-    else if (f->unsettled_ms == 0 && f->is_caught_up)
-        f->unsettled_ms = clock_ms();
-    return f->unsettled_ms == 0 || clock_ms() - f->unsettled_ms < SETTLE_MS ||
+    else if (f->is_caught_up)
+        f->unsettled_ms += MIN(clock_ms() - since_ms, STORE_MS);
+    return f->unsettled_ms < SETTLE_MS ||
         move_fail(f->fault, MOVE_FAULT_STALE,
             "a slot has moved at the source, and clients have written to it ever since");
 }
@@ -427,16 +429,16 @@ bool
 move_follow_round(struct move_follow *f)
 {
     const bool was_by_command = is_by_command(f);
-    const int64_t time_ms = f->record.time_ms;
+    const int64_t time_ms = f->record.time_ms, last_round_ms = f->round_ms;
     f->round_ms = clock_ms();
     if (!move_may_go_on(f->fault))
         return false;
     if (!survey(f))
         return drain(f);
-    if (!check_rules(f) || !check_settling(f) || !take_streams(f, was_by_command))
+    if (!check_rules(f) || !take_streams(f, was_by_command))
         return false;
     note_progress(f);
-    if (!copy_unread(f))
+    if (!check_settling(f, last_round_ms) || !copy_unread(f))
         return false;
     if (f->unread.has_failed || f->written.has_failed)
         return move_fail_for_memory(f->fault);

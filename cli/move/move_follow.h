@@ -64,7 +64,7 @@ struct move_follow {
     int64_t flushed_ms;          /* when the last one came */
     int64_t round_ms, stored_ms; /* when the last round began, and all shards last got a record */
     int64_t moved_ms;            /* with lacks_rules: when a slot was last seen moving */
-    int64_t unsettled_ms; /* since when it has caught up with a slot that does not settle; or 0 */
+    int64_t unsettled_ms; /* of rounds that have caught up, and have not settled a moved slot */
     uint64_t target_map;
     uint16_t order[MOVE_SHARDS_MAX]; /* the source's shard for each position of the record */
     unsigned positions;

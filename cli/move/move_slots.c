@@ -82,8 +82,10 @@ move_slots_end_survey(struct move_slots *m)
     m->is_at_rest = true;
     for (unsigned slot = 0; slot < SLOT_SET_SLOTS; slot++) {
         m->is_at_rest &= is_at_rest(m, slot);
-        if (!is_at_rest(m, slot) || m->claimer[slot] != m->owner[slot])
+        if (!is_at_rest(m, slot) || m->claimer[slot] != m->owner[slot]) {
             slot_set_add(&m->by_value, slot);
+            slot_set_add(&m->moved, slot);
+        }
     }
 }
 
@@ -105,6 +107,7 @@ move_slots_settle(struct move_slots *m)
         if (is_at_rest(m, slot) && !slot_set_has(&m->busy, slot)) {
             m->owner[slot] = m->claimer[slot];
             slot_set_remove(&m->by_value, slot);
+            slot_set_remove(&m->moved, slot);
         }
     }
 }
@@ -112,10 +115,7 @@ move_slots_settle(struct move_slots *m)
 bool
 move_slots_await_settling(const struct move_slots *m)
 {
-    for (int slot = -1; m->is_at_rest && (slot = slot_set_next(&m->by_value, slot)) >= 0;)
-        if (m->claimer[slot] != m->owner[slot])
-            return true;
-    return false;
+    return m->is_at_rest && slot_set_next(&m->moved, -1) >= 0;
 }
 
 unsigned

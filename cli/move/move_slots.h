@@ -30,7 +30,8 @@
 struct move_slots {
     uint16_t owner[SLOT_SET_SLOTS];
     struct slot_set by_value;
-    struct slot_set busy; /* by_value, and with keys that were met or unread in this round */
+    struct slot_set moved; /* by_value because of a survey, not only of a stray key */
+    struct slot_set busy;  /* by_value, and with keys that were met or unread in this round */
     /* ---- of the last survey ---- */
     uint16_t claimer[SLOT_SET_SLOTS];  /* the only shard that claims the slot, or MOVE_NOBODY */
     uint16_t importer[SLOT_SET_SLOTS]; /* that takes it key by key, or MOVE_NOBODY */
@@ -48,7 +49,7 @@ void move_slots_end_survey(struct move_slots *m);
 /* This shard has a key of the slot. True: the caller must read that key's value. */
 bool move_slots_is_by_value(struct move_slots *m, unsigned shard, unsigned slot);
 void move_slots_settle(struct move_slots *m);
-/* Is every slot at rest, but one has not settled with its new owner? */
+/* Is every slot at rest, but one that has moved has not settled? */
 bool move_slots_await_settling(const struct move_slots *m);
 
 /* Numbers the owners in the order of their first slots, as primaries.h does: shard[n] is the n-th.

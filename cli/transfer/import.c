@@ -222,7 +222,7 @@ import(struct import *m)
     if (!m->o->resume)
         unlink(m->rejects); /* of an earlier import */
     m->resume_at = m->state.done;
-    m->expiries = (struct import_expiries){ .commands = &m->commands, .address = cli_address(&m->o->at) };
+    m->expiries = (struct import_expiries){ .address = cli_address(&m->o->at) };
     m->begun_ns = clock_ns();
     int status = EXIT_FAILURE;
     bool finished = !m->o->resume; /* nothing to go on with if nothing begins */

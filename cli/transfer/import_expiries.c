@@ -7,6 +7,8 @@
 #include "lib/base/clock.h"
 #include "lib/base/decimal.h"
 
+#define TRIES 2 /* the target's `timeout` may have closed the idle connection */
+
 static bool
 is(const struct item *command, const char *name)
 {
@@ -102,20 +104,28 @@ look_up_key(void *arg, struct resp_arg key)
 
 /* A word that names an expired key may be a value, as in an index, so the server tells the keys. */
 static bool
-has_expired_key(const struct import_expiries *x, const struct item *c)
+has_expired_key(struct import_expiries *x, const struct item *c)
 {
     struct search s = {
         .x = x, .db = c->db, .has_found = x->keys.has_failed || x->owners.has_failed};
     if (!names_any(&x->keys, c->db, c, 1, c->argc, 1) &&
         !names_any(&x->owners, c->db, c, 1, c->argc, 1))
         return false;
-    return !command_filter_each_key(x->commands, &x->address, c, look_up_key, &s) || s.has_found;
+    for (int tries = 0; tries < TRIES && !x->cannot_ask; tries++) {
+        if (command_filter_each_key(&x->commands, &x->address, c, look_up_key, &s))
+            return s.has_found;
+        command_filter_close(&x->commands);
+        x->commands = (struct command_filter){0};
+    }
+    x->cannot_ask = true;
+    look_up_key(&s, c->argv[1]);
+    return s.has_found;
 }
 
 /* An export writes a hash or set in turns of HSET or SADD and of expiries, so the commands that
  * touch only their own fields are judged by those. */
 static bool
-uses_expired(const struct import_expiries *x, const struct item *c)
+uses_expired(struct import_expiries *x, const struct item *c)
 {
     if (is(c, "HDEL") || is(c, "SREM"))
         return false;
@@ -182,6 +192,7 @@ import_expiries_follow(struct import_expiries *x, const struct item *command)
 void
 import_expiries_clear(struct import_expiries *x)
 {
+    command_filter_close(&x->commands);
     key_set_clear(&x->keys);
     key_set_clear(&x->owners);
     key_set_clear(&x->fields);

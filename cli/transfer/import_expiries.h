@@ -12,14 +12,15 @@
 #include "cli/transfer/command_filter.h"
 #include "cli/transfer/key_set.h"
 
-/* The caller sets the first two fields, and zeroes the others. */
+/* The caller sets `address`, and zeroes the other fields. */
 struct import_expiries {
-    struct command_filter *commands; /* stays the caller's */
-    struct link_address address;     /* of the target, which tells the keys of a command */
-    struct key_set keys;             /* that have expired */
-    struct key_set owners;           /* keys with an expired field or member */
-    struct key_set fields;           /* these; in place of a database each has a hash of its key */
-    uint64_t late;                   /* commands that have used any of them */
+    struct link_address address; /* of the target, which tells the keys of a command */
+    struct command_filter commands;
+    bool cannot_ask;       /* as with a user who may not run COMMAND: only first arguments count */
+    struct key_set keys;   /* that have expired */
+    struct key_set owners; /* keys with an expired field or member */
+    struct key_set fields; /* these; in place of a database each has a hash of its key */
+    uint64_t late;         /* commands that have used any of them */
 };
 
 /* The import has left out this key, because its time has passed. */

@@ -378,6 +378,8 @@ def passed_times(server, top):
         write_log(path, [["SET", "a", "1", "PXAT", "1"], ["RPUSH", "l", "a"], ["ZADD", "z", "1", "a"], ["XADD", "x", "1-1", "a", "a"],
                          ["XGROUP", "CREATE", "x", "a", "0"], ["LPUSH", "l", "a"], ["ZREM", "z", "a"], ["HSETNX", "h", "a", "a"]])
         run(target, "import", path)  # an index may name a key that has expired
+        assert target.command("FLUSHALL") == target.command("ACL", "SETUSER", "default", "-command") == "OK"
+        run(target, "import", path)
 
 
 def cluster(top):

@@ -270,6 +270,9 @@ Test(move, the_old_shards_deletion_never_counts)
     move_slots_settle(&slots);
     cr_assert(!move_slots_is_by_value(&slots, 1, 0) && move_slots_is_by_value(&slots, 0, 0));
     cr_assert(!move_slots_await_settling(&slots), "a new copy would have that stray key again");
+    survey("1-16383 [1->-" NEW_ID "]", "0");
+    survey("1-16383", "0");
+    cr_assert(move_slots_await_settling(&slots), "a cancelled move counts too");
 }
 
 Test(move, a_stranger_with_slots_ends_the_survey)
