@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "lib/base/fd.h"
+#include "persist/dbfile_seen.h"
 #include "lib/base/file_mode.h"
 #include "lib/base/log/log.h"
 #include "lib/format/aof_replaced.h"
@@ -79,18 +80,32 @@ is_missing(const struct aof_dir *d, const char *name)
     return faccessat(d->fd, name, F_OK, 0) != 0 && is_gone(errno);
 }
 
-/* A share may renumber a file that nobody has open, and `touch` changes its time: neither alone makes it another one. */
+/* A share may renumber a file that nobody has open, and `touch` changes its time: neither alone makes it another one. `cp` keeps the
+ * number, and often the length. */
 static bool
-is_other_manifest(const struct kept_file *was, struct kept_file now)
+is_other_manifest(const struct persist_manifest_sh *known, int dir, const char *name)
 {
-    return now.inode != 0 && (now.bytes != was->bytes || (now.inode != was->inode && now.changed_ns / 1000000000 != was->changed_ns / 1000000000));
+    const struct kept_file *was = &known->file, now = kept_stat(dir, name);
+    if (now.inode == 0 || (now.bytes == was->bytes && now.changed_ns == was->changed_ns))
+        return false;
+    if (now.bytes != was->bytes || (now.inode != was->inode && now.changed_ns / 1000000000 != was->changed_ns / 1000000000))
+        return true;
+    const uint64_t fingerprint = dbfile_seen_fingerprint(dir, name);
+    return fingerprint != 0 && known->fingerprint != 0 && fingerprint != known->fingerprint;
+}
+
+static void
+note_manifest(struct aof_dir *d, const char *name)
+{
+    d->known->file = kept_stat(d->fd, name);
+    d->known->fingerprint = dbfile_seen_fingerprint(d->fd, name);
 }
 
 bool
 aof_dir_is_replaced(const struct aof_dir *d)
 {
     char name[AOF_NAME_MAX + 1];
-    return !leads_to(d, d->data_dir, d->name, d->fd) || (aof_name_manifest(name, d->prefix) && is_other_manifest(&d->known->file, kept_stat(d->fd, name)));
+    return !leads_to(d, d->data_dir, d->name, d->fd) || (aof_name_manifest(name, d->prefix) && is_other_manifest(d->known, d->fd, name));
 }
 
 bool
@@ -98,7 +113,7 @@ aof_dir_has_other_manifest(int data_dir, const char *name, const char *prefix, c
 {
     char manifest[AOF_NAME_MAX + 1], path[PATH_MAX];
     return was->is_known && aof_name_manifest(manifest, prefix) && snprintf(path, sizeof path, "%s/%s", name, manifest) < PATH_MAX &&
-        is_other_manifest(&was->file, kept_stat(data_dir, path));
+        is_other_manifest(was, data_dir, path);
 }
 
 /* The file's path from the data directory. False: it is too long. */
@@ -139,7 +154,7 @@ aof_dir_is_intact(struct aof_dir *d, int fd, int64_t sequence, uint64_t bytes, b
         return true;
     const struct kept_file manifest = kept_stat(d->fd, name);
     const struct aof_file *last = aof_manifest_last_increment(&d->manifest);
-    if (is_other_manifest(&d->known->file, manifest))
+    if (is_other_manifest(d->known, d->fd, name))
         return false;
     if (!last || last->sequence != sequence)
         return true; /* an increment that is not named yet needs no other part */
@@ -178,7 +193,7 @@ write_manifest_file(struct aof_dir *d, const struct buf *text, const char *name)
     if (error)
         unlinkat(d->fd, temp, 0);
     else
-        d->known->file = kept_stat(d->fd, name);
+        note_manifest(d, name);
     d->known->is_known = true;
     d->unsure = error == 0 && !fd_sync_names(d->fd);
     return d->unsure ? fail(d, "sync the directory of", name) : error;
@@ -240,7 +255,7 @@ read_manifest(struct aof_dir *d)
     errno = ENAMETOOLONG;
     if (!aof_name_manifest(name, d->prefix))
         return fail(d, "build the manifest name for", d->prefix);
-    d->known->file = kept_stat(d->fd, name);
+    note_manifest(d, name);
     d->known->is_known = true;
     int fd = openat(d->fd, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0)

@@ -109,6 +109,7 @@ struct persist_replaced_sh {
 struct persist_manifest_sh {
     _Atomic bool is_known; /* S: false before the first look, and while the thread replaces the manifest */
     struct kept_file file; /* S: all 0: the directory had none */
+    uint64_t fingerprint;  /* S: of its content (persist/dbfile_seen.h) */
 };
 
 /* The log of `appendonly auto` (default_log.h). The master fills this in at each start. */

@@ -358,6 +358,25 @@ def log_that_replaces_a_running_one_is_kept():
                 assert any(b"precious" in log.read_bytes() for log in logs), (before, after)
 
 
+def older_log_that_is_copied_over_a_running_one_costs_no_write():
+    """Its manifest has the same length, and gets the same inode."""
+    def rewrite():
+        assert not isinstance(server.command("BGREWRITEAOF"), harness.Error)
+        harness.wait_for("a base", lambda: server.info()["aof_rewrite_in_progress"] == "0")
+
+    with default_server("--appendonly", "yes") as server:
+        manifest = pathlib.Path(server.dir, "appendonlydir", "appendonly.aof.manifest")
+        put(server, "old")
+        await_log(server)
+        rewrite()
+        shutil.copytree(manifest.parent, server.dir + "/backup")
+        rewrite()
+        subprocess.run(["cp", "-rT", server.dir + "/backup", manifest.parent], check=True)
+        put(server, "new")
+        server.stop()
+        assert restarted(server) == "new"
+
+
 def tool_that_sets_only_what_differs_gets_its_log():
     with default_server() as server:
         for name, value in ("appendonly", "yes"), ("save", ""):
@@ -424,6 +443,7 @@ def main():
                  log_that_cannot_run_names_the_way_out, later_log_of_redis_is_not_passed_over,
                  unused_server_does_not_pass_over_an_older_log_of_redis,
                  log_that_replaces_a_running_one_is_kept,
+                 older_log_that_is_copied_over_a_running_one_costs_no_write,
                  copy_of_the_directory_restores_its_newest_data,
                  tool_that_sets_only_what_differs_gets_its_log):
         harness.case(case)
