@@ -447,12 +447,22 @@ move_side_open_again(struct move_side *s, const struct move_side *open)
 }
 
 static bool
+has_primary(const struct move_side *s, const char *run_id)
+{
+    for (unsigned i = 0; i < move_side_count(s); i++)
+        if (strcmp(s->shard[i].run_id, run_id) == 0)
+            return true;
+    return false;
+}
+
+/* The shards are in the order of their slots, which may have moved since `s` was opened. */
+static bool
 leads_here(struct move_side *s, const char *address)
 {
     struct move_fault ignored;
     struct move_side other = {.role = s->role, .named = address, .o = s->o, .fault = &ignored};
     other.o.at.silence_ms = other.o.at.reply_ms = OTHERS_MS;
-    const bool ok = !move_side_open(&other) || strcmp(other.shard->run_id, s->shard->run_id) == 0 ||
+    const bool ok = !move_side_open(&other) || has_primary(s, other.shard->run_id) ||
         move_fail(s->fault, MOVE_FAULT_PASSING,
             "the %s's addresses lead to two primaries, %s and %s: name only servers of one group "
             "or cluster, or wait for the end of its failover",

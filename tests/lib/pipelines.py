@@ -130,7 +130,8 @@ def run(server, connect, client, pipeline):
     """Returns the server's work for the pipeline."""
     before = work_so_far(server)
     with connect() as c:
-        c.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4 * CHUNK)
+        # With SO_RCVBUF, Linux may drop segments of a full socket, and their acknowledgements with
+        # them. A client that is blocked in sending then waits for ever.
         client(server, c, *pipeline)
         work = Work(*(b - a for a, b in zip(before, work_so_far(server))))
     assert work.pauses <= len(pipeline[1]) >> 22, "more than one pause for 4 MB: %s" % (work,)
