@@ -300,7 +300,7 @@ check_settling(struct move_follow *f, int64_t since_ms)
     if (f->notes_keys || !move_slots_await_settling(&f->slots))
         f->unsettled_ms = 0;
     else if (f->is_caught_up)
-        f->unsettled_ms += MIN(clock_ms() - since_ms, STORE_MS);
+        f->unsettled_ms += MIN(f->round_ms - since_ms, STORE_MS);
     return f->unsettled_ms < SETTLE_MS ||
         move_fail(f->fault, MOVE_FAULT_STALE,
             "a slot has moved at the source, and clients have written to it ever since");

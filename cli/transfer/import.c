@@ -7,6 +7,7 @@
 
 #include <inttypes.h>
 #include <limits.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -172,6 +173,8 @@ tell(const struct import *m)
     tell_number(c->doubtful, "were sent by an earlier run but not acknowledged: the keys exist, and commands were applied once or twice");
     tell_number(m->expiries.late, "commands came after their key's expiry time had passed, so such keys may be missing or wrong. To keep them, load "
                          "the file into a server and import from there");
+    if (m->expiries.cannot_ask)
+        plain_printf(stderr, "  the server did not answer COMMAND, so only the first key of each command was checked for a passed expiry time\n");
     tell_number(m->split_rules, "compaction rules join time series in different slots, and end when these are on different nodes: give both "
                                 "keys one hash tag with RENAME on the source server, and import again");
     if (m->pipe.timeless > 0)
@@ -299,6 +302,7 @@ import_main(const struct tool_options *o, int count, char **paths)
         return EXIT_FAILURE;
     }
     interrupt_catch();
+    signal(SIGPIPE, SIG_IGN); /* OpenSSL writes to a connection that the server has closed */
     int status = import(&m);
     source_close(m.source);
     return status;

@@ -379,7 +379,7 @@ def passed_times(server, top):
                          ["XGROUP", "CREATE", "x", "a", "0"], ["LPUSH", "l", "a"], ["ZREM", "z", "a"], ["HSETNX", "h", "a", "a"]])
         run(target, "import", path)  # an index may name a key that has expired
         assert target.command("FLUSHALL") == target.command("ACL", "SETUSER", "default", "-command") == "OK"
-        run(target, "import", path)
+        assert "only the first key" in run(target, "import", path)
 
 
 def cluster(top):
