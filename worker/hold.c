@@ -100,7 +100,7 @@ hold_replies(struct conn *c)
     if (c->held)
         return true;
     c->held_led = c->session.confirmed != 0 ? c->worker->engine.exec.led : 0;
-    if (!leads_anew(c->worker, c->held_led) && may_leave(c)) {
+    if (may_leave(c) && !leads_anew(c->worker, c->held_led)) { /* in this order, as in hold_release */
         let_go(c);
         return false;
     }
@@ -170,9 +170,11 @@ hold_release(struct worker *w)
     quorum_await(&w->engine, true);
     for (struct conn *c = w->held.first, *next; c; c = next) {
         next = c->held_next;
-        bool lost = is_lost(c);
+        /* The role is read last: a worker may stall between the two, and acknowledgements of a later term prove nothing. */
+        const bool is_confirmed = may_leave(c);
+        const bool lost = is_lost(c);
         wait_clock_charge(&w->engine, &c->held_wait, now_ns);
-        if (!lost && !may_leave(c)) {
+        if (!lost && !is_confirmed) {
             name_wait(c);
             continue;
         }
