@@ -77,6 +77,13 @@ led_under(const struct worker *w)
     return shm_mode_role(w->engine.region) == SHM_ROLE_REPLICA ? 0 : role + 1;
 }
 
+/* A turn that began before a promotion has no number yet, and its writes need one too. */
+static uint64_t
+led_in_turn(const struct worker *w)
+{
+    return w->engine.exec.led != 0 ? w->engine.exec.led : led_under(w);
+}
+
 /* Has it followed another one since, and leads again? It may have lost what the replies tell then, and
  * followers confirm what came instead. */
 static bool
@@ -99,7 +106,7 @@ hold_replies(struct conn *c)
     struct conn_list *l = &c->worker->held;
     if (c->held)
         return true;
-    c->held_led = c->session.confirmed != 0 ? c->worker->engine.exec.led : 0;
+    c->held_led = c->session.confirmed != 0 ? led_in_turn(c->worker) : 0;
     if (may_leave(c) && !leads_anew(c->worker, c->held_led)) { /* in this order, as in hold_release */
         let_go(c);
         return false;

@@ -106,28 +106,48 @@ def flush(a, b):
             freeze(b, signal.SIGCONT)
 
 
-def lead_twice(a, b):
+def promote(primary, port, replica):
+    assert primary.command("REPLICAOF", "NO", "ONE") == "OK"
+    assert replica.command("REPLICAOF", "127.0.0.1", port) == "OK"
+    harness.wait_for(
+        "a server follows %d" % port,
+        lambda: b"master_link_status:up" in replica.command("INFO", "replication"),
+    )
+
+
+def lead_twice(a, b, began_as_replica):
     """The primary loses a write, because it follows another server for a while. The worker that has
-    the reply sees it lead before and after that."""
+    the reply sees it lead before and after that. Its turn may have begun before the promotion."""
     with connect_to(a, 0) as c, connect_to(a, 1) as admin:
-        (worker, _), replicator = of(admin, 0), process_of(b, "kvstash replicator")
+        worker, _ = of(admin, 0)
+        if began_as_replica:
+            promote(b, b.port, admin)
+            assert c.command("PING") == "PONG"
+            # more than it runs without a look at the role
+            commands = [("DEBUG", "SLEEP", 1), *100 * [("PING",)], ("SET", "lost", 1)]
+            c.send_raw(b"".join(harness.encode(*command) for command in commands))
+            time.sleep(0.2)
+            harness.suspend(worker)
+            promote(admin, a.port, b)
+        replicator = process_of(b, "kvstash replicator")
         harness.suspend(replicator)
-        c.send("SET", "lost", 1)
+        if began_as_replica:
+            assert admin.command("CONFIG", "RESETSTAT") == "OK"
+            os.kill(worker, signal.SIGCONT)
+            harness.wait_for("SET", lambda: b"cmdstat_set" in admin.command("INFO", "commandstats"))
+        else:
+            c.send("SET", "lost", 1)
         harness.wait_for("the change", lambda: is_held(a, "GET", "lost"))
         harness.suspend(worker)
         os.kill(replicator, signal.SIGKILL)  # with what has come to its socket
-        for primary, replica, told in (b, a, admin), (a, b, b):
-            (admin if primary is a else b).command("REPLICAOF", "NO", "ONE")
-            assert told.command("REPLICAOF", "127.0.0.1", primary.port) == "OK"
-            harness.wait_for(
-                "%d follows" % replica.port,
-                lambda t=told: b"master_link_status:up" in t.command("INFO", "replication"),
-            )
+        promote(b, b.port, admin)
+        promote(admin, a.port, b)
         os.kill(worker, signal.SIGCONT)
-        try:
+        with contextlib.suppress(EOFError, ConnectionError):
+            if began_as_replica:
+                assert [c.read() for _ in range(101)] == ["OK"] + 100 * ["PONG"]
             raise AssertionError("it was told %r" % c.read())
-        except (EOFError, ConnectionError):
-            assert a.command("GET", "lost") is None
+        assert a.command("GET", "lost") is None
 
 
 def by_whatever_command(s):
@@ -143,7 +163,8 @@ def by_whatever_command(s):
         lead_again(a, b)
         flush(a, b)
         lead_again(a, b)
-        lead_twice(a, b)
+        lead_twice(a, b, began_as_replica=False)
+        lead_twice(a, b, began_as_replica=True)
 
 
 CASES = (by_whatever_command,)
