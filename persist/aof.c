@@ -264,7 +264,7 @@ aof_work_increment(struct aof *a, uint64_t first_ticket)
 int
 aof_work_check(struct aof *a)
 {
-    a->dir.spoiled = !aof_dir_is_intact(&a->dir, a->tail.fd, a->tail.sequence, a->task.written, true);
+    a->dir.spoiled = !aof_dir_is_intact(&a->dir, a->tail.fd, a->tail.sequence, a->task.written, &a->tail.head);
     errno = ENODATA;
     return a->dir.spoiled ? aof_dir_fail(&a->dir, "find all files that belong to", &a->tail) : 0;
 }

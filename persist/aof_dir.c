@@ -74,6 +74,15 @@ is_cut(struct aof_dir *d, int fd, int64_t sequence, uint64_t bytes)
     return false;
 }
 
+/* Has somebody copied another server's increment of the same name over it? */
+static bool
+has_other_head(int fd, const struct aof_head *head)
+{
+    char own[AOF_HEAD_LINE], found[AOF_HEAD_LINE];
+    aof_head_render(own, head);
+    return pread(fd, found, sizeof found, 0) == sizeof found && memcmp(found, own, sizeof own) != 0;
+}
+
 static bool
 is_missing(const struct aof_dir *d, const char *name)
 {
@@ -143,12 +152,13 @@ has_all_parts(const struct aof_dir *d, bool all)
 
 /* With appendfsync always this follows each sync, so one path covers the names of the directory and of the increment. */
 bool
-aof_dir_is_intact(struct aof_dir *d, int fd, int64_t sequence, uint64_t bytes, bool all)
+aof_dir_is_intact(struct aof_dir *d, int fd, int64_t sequence, uint64_t bytes, const struct aof_head *head)
 {
+    const bool all = head != NULL;
     char name[AOF_NAME_MAX + 1], path[PATH_MAX];
     if (aof_name_increment(name, d->prefix, sequence) && path_of(d, name, path) && !leads_to(d, d->data_dir, path, fd))
         return false;
-    if (all && (!leads_to(d, d->data_dir, d->name, d->fd) || is_cut(d, fd, sequence, bytes)))
+    if (all && (!leads_to(d, d->data_dir, d->name, d->fd) || is_cut(d, fd, sequence, bytes) || has_other_head(fd, head)))
         return false;
     if (!aof_name_manifest(name, d->prefix))
         return true;

@@ -55,8 +55,8 @@ int aof_dir_open(struct aof_dir *d, int data_dir, const char *name, const char *
 void aof_dir_close(struct aof_dir *d);
 
 /* Would a start find what is written to this open increment? Not if somebody has deleted, renamed, emptied or replaced a part of the log.
- * `bytes` were written to it. Only with `all` are its content and the earlier increments looked at. Does not change `why`. */
-bool aof_dir_is_intact(struct aof_dir *d, int fd, int64_t sequence, uint64_t bytes, bool all);
+ * `bytes` were written to it. Only with its `head` are its content and the earlier increments looked at. Does not change `why`. */
+bool aof_dir_is_intact(struct aof_dir *d, int fd, int64_t sequence, uint64_t bytes, const struct aof_head *head);
 /* Does the directory's name lead to another directory now, or to none, or has the directory another manifest? */
 bool aof_dir_is_replaced(const struct aof_dir *d);
 /* Has somebody put another manifest in the place of `was`, in the directory `name` below data_dir? False if `was` is not known. */

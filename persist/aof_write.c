@@ -212,7 +212,7 @@ write_group(struct file_job *job)
     if (g->flushes > 0)
         aof_retention_note_flush(&a->dir, g->increment);
     int error = file_write_work(job);
-    if (error || !g->write.sync || aof_dir_is_intact(&a->dir, g->write.fd, g->increment, 0, false))
+    if (error || !g->write.sync || aof_dir_is_intact(&a->dir, g->write.fd, g->increment, 0, NULL))
         return error;
     g->write.unsynced = true;
     return ENODATA;
@@ -450,7 +450,7 @@ check_work(struct file_job *job)
     const struct aof_tail *t = &a->sync_tail;
     if (atomic_load(&a->broken))
         return ECANCELED;
-    if (!aof_dir_is_intact(&a->dir, t->fd, t->sequence, t->offset, true))
+    if (!aof_dir_is_intact(&a->dir, t->fd, t->sequence, t->offset, &t->head))
         return ENODATA;
     return aof_default_lacks_room(a, t->fd) ? ENOSPC : 0;
 }

@@ -377,6 +377,20 @@ def older_log_that_is_copied_over_a_running_one_costs_no_write():
         assert restarted(server) == "new"
 
 
+def twin_log_that_is_copied_over_a_running_one_costs_no_write():
+    """Two new servers have equal manifests, and the other one's increment is longer."""
+    logged = "--appendonly", "yes"
+    with default_server(*logged) as twin, default_server(*logged) as server:
+        for each, value in (twin, "long" * 1000), (server, "old"):
+            put(each, value)
+            await_log(each)
+        twin.stop()
+        subprocess.run(["cp", "-r", twin.dir + "/appendonlydir", server.dir], check=True)
+        put(server, "new")
+        server.stop()
+        assert restarted(server) == "new"
+
+
 def tool_that_sets_only_what_differs_gets_its_log():
     with default_server() as server:
         for name, value in ("appendonly", "yes"), ("save", ""):
@@ -444,6 +458,7 @@ def main():
                  unused_server_does_not_pass_over_an_older_log_of_redis,
                  log_that_replaces_a_running_one_is_kept,
                  older_log_that_is_copied_over_a_running_one_costs_no_write,
+                 twin_log_that_is_copied_over_a_running_one_costs_no_write,
                  copy_of_the_directory_restores_its_newest_data,
                  tool_that_sets_only_what_differs_gets_its_log):
         harness.case(case)
