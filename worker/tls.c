@@ -15,9 +15,11 @@
 #include <openssl/rand.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 
 #include "lib/base/tls/tls_vault.h"
 #include "lib/base/xassert.h"
+#include "runtime/memory/reserve.h"
 #include "worker/disconnect.h"
 #include "worker/tls13.h"
 #include "worker/tls_login.h"
@@ -25,6 +27,7 @@
 #define SEAL_BYTES (256u << 10) /* encrypted at once: as much as a socket takes */
 #define TURN_STEPS 2u           /* of handshakes in one turn: each may take a millisecond */
 #define HANDSHAKE_S 60.0        /* a client that begins thousands at once is slow in each */
+#define SILENCE_S 5.0           /* in a handshake, while memory is tight */
 #define OPENSSL_BYTES 20480     /* that it holds for a silent connection: 15,000 to 25,000 */
 #define CIPHER_BYTES 2560       /* the same of the two ciphers of TLS 1.3: 1,200 to 2,600 */
 #define READ_BYTES (32u << 10)
@@ -468,6 +471,15 @@ tls_seal(struct conn *c)
 
 /* ---- regular checks ---- */
 
+/* A minute of stalled handshakes would fill a small container. */
+static bool
+is_too_silent(const struct conn *c, ev_tstamp now)
+{
+    char byte;
+    return now - c->active >= SILENCE_S && reserve_is_tight(c->worker->engine.control) &&
+        recv(c->session.fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) != 1; /* else this worker is late */
+}
+
 bool
 tls_is_over(struct conn *c, ev_tstamp now)
 {
@@ -476,7 +488,7 @@ tls_is_over(struct conn *c, ev_tstamp now)
         return t->ended && !c->list && !c->parked && !c->held &&
             !(c->session.flags & SESSION_WAITS) && conn_unsent(c) == 0;
     /* Pools such as Jedis's begin the handshake only with the first request. */
-    if (!t->heard || now - t->heard_at < HANDSHAKE_S)
+    if (!t->heard || (now - t->heard_at < HANDSHAKE_S && !is_too_silent(c, now)))
         return false;
     disconnect_tls(c, "the client stalled during the handshake");
     return true;

@@ -8,6 +8,7 @@ import re
 import socket
 import subprocess
 import sys
+import tempfile
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
@@ -15,6 +16,7 @@ import aof_server  # noqa: E402
 import contained  # noqa: E402
 import exporting  # noqa: E402
 import harness  # noqa: E402
+import tls_parts  # noqa: E402
 
 MB = 1 << 20
 SCRIPT_OF_60_MB = "local t = {} for i = 1, 60000 do t[i] = ('x'):rep(1000) .. i end return #t"
@@ -320,6 +322,19 @@ def a_subscriber_gets_a_large_message_or_is_closed():
                         assert len(subscriber.read()[-1]) == size * MB
 
 
+def a_tight_container_keeps_no_stalled_handshake_for_a_minute():
+    with tempfile.TemporaryDirectory() as folder:
+        ca, port = tls_parts.Authority(folder), harness.free_port()
+        ca.issue("server")
+        with Mocked({"memory.max": 64 * MB}, *ca.options(port)) as server:
+            for key in range(25):
+                assert server.command("SET", key, bytes(MB)) == "OK"
+            harness.wait_for("little memory", lambda: number(server, "budget_spare") < 30 * MB)
+            with socket.create_connection(("127.0.0.1", port), timeout=45) as stalled:
+                stalled.sendall(b"\x16\x03\x01\x02\x00\x01")
+                assert stalled.recv(1) == b""
+
+
 def a_large_message_is_not_kept():
     with Mocked({"memory.max": 1024 * MB}, workers=1) as server, server.connect() as subscriber:
         subscriber.command("SUBSCRIBE", "channel")
@@ -382,6 +397,7 @@ def main():
                  a_full_container_has_room_for_a_large_script_and_many_uploads,
                  a_reply_that_does_not_fit_closes_its_client,
                  a_subscriber_gets_a_large_message_or_is_closed, a_large_message_is_not_kept,
+                 a_tight_container_keeps_no_stalled_handshake_for_a_minute,
                  a_message_without_memory_for_its_copy_is_refused,
                  a_transaction_without_memory_for_a_move_runs_where_it_is,
                  a_dump_without_memory_for_its_copy_is_refused,
