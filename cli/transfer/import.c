@@ -58,6 +58,13 @@ import_splits_rule(const struct item *item)
     return elsewhere;
 }
 
+static bool
+put_command(struct import *m, const struct item *item)
+{
+    import_expiries_follow(&m->expiries, item);
+    return import_pipe_put(&m->pipe, item);
+}
+
 /* A command of a log, if all its keys are asked for. */
 static bool
 take_command(struct import *m, const struct item *item, const char **why)
@@ -68,10 +75,10 @@ take_command(struct import *m, const struct item *item, const char **why)
         return false;
     }
     if ((!filter_wants_names(&m->filter) && m->filter.slots == NULL) || filter_is_bracket(item))
-        return import_pipe_put(&m->pipe, item);
+        return put_command(m, item);
     switch (command_filter_match(&m->commands, &address, &m->filter, item)) {
     case COMMAND_FILTER_TAKEN:
-        return import_pipe_put(&m->pipe, item);
+        return put_command(m, item);
     case COMMAND_FILTER_LEFT:
         m->filtered++;
         return true;
@@ -117,7 +124,6 @@ take(struct import *m, struct item *item, const char **why)
         import_expiries_add_key(&m->expiries, item);
     if (item->kind != ITEM_COMMAND)
         return import_pipe_put(&m->pipe, item);
-    import_expiries_follow(&m->expiries, item);
     return take_command(m, item, why);
 }
 

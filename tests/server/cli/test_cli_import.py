@@ -361,6 +361,9 @@ def passed_times(server, top):
                     ["HSETEX", "a", "PXAT", "1", "FIELDS", "1", "f", "v"], ["MSETEX", "2", "c", "1", "a", "1", "PXAT", "1"]):
         write_log(path, [expires, ["SUNIONSTORE", "out", "a"]])
         assert "1 commands came after" in run(server, "import", path, status=1), expires
+    write_log(path, [["PEXPIREAT", "a", "1"], ["INCR", "a"]])
+    run(server, "import", "--match", "a", path, status=1)
+    run(server, "import", "--match", "b", path)
     write_log(path, [["HPEXPIREAT", "a", "1", "FIELDS", "1", "f"], ["HDEL", "a", "f"], ["MSETEX", "1", "c", "1", "PXAT", "1"],
                      ["MSETEX", "1", "d", "1", "PXAT", "4102444800000"]])
     assert "came after" not in run(server, "import", path, status=1)  # this server lacks those commands
