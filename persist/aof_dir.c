@@ -16,6 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -406,17 +407,30 @@ aof_dir_publish(struct aof_dir *d, const struct aof_tail *tail)
 
 /* ---- a new base ----------------------------------------------------------------------------------------------------------------- */
 
-bool
-aof_dir_base_name(const struct aof_dir *d, char name[AOF_NAME_MAX + 1])
+static int64_t
+next_base(const struct aof_dir *d)
 {
-    return aof_name_base(name, d->prefix, next_sequence(d, AOF_FILE_BASE), true);
+    return MAX(next_sequence(d, AOF_FILE_BASE), d->reserved_base);
+}
+
+static bool
+name_next_base(const struct aof_dir *d, char name[AOF_NAME_MAX + 1])
+{
+    return aof_name_base(name, d->prefix, next_base(d), true);
+}
+
+bool
+aof_dir_reserve_base(struct aof_dir *d, char name[AOF_NAME_MAX + 1])
+{
+    d->reserved_base = next_sequence(d, AOF_FILE_BASE);
+    return name_next_base(d, name);
 }
 
 void
 aof_dir_drop_base(const struct aof_dir *d)
 {
     char name[AOF_NAME_MAX + 1];
-    if (d->fd >= 0 && !aof_dir_is_replaced(d) && aof_dir_base_name(d, name))
+    if (d->fd >= 0 && !aof_dir_is_replaced(d) && name_next_base(d, name))
         unlinkat(d->fd, name, 0);
 }
 
@@ -497,7 +511,7 @@ aof_dir_rebase(struct aof_dir *d, bool base, int64_t first, const struct aof_tai
     struct aof_manifest m;
     if (!copy_manifest(&d->manifest, &m, is_kept, first))
         return no_memory(d);
-    bool ok = !base || (aof_dir_base_name(d, name) && aof_manifest_add(&m, name, next_sequence(d, AOF_FILE_BASE), AOF_FILE_BASE));
+    bool ok = !base || (name_next_base(d, name) && aof_manifest_add(&m, name, next_base(d), AOF_FILE_BASE));
     if (!ok || (tail && !add_increment(d, &m, tail))) {
         aof_manifest_destroy(&m);
         return no_memory(d);

@@ -34,6 +34,7 @@ struct aof_dir {
     mode_t mode;                  /* of new files, as aof_dir_read_mode found it */
     int64_t checked_sequence;     /* the increment whose content was checked last, */
     uint64_t checked_end;         /* and where its last group ended then; 0: none */
+    int64_t reserved_base;        /* the number of the base that was begun last */
     struct aof_retention keep;         /* which history stays */
     bool unsure;                  /* the last call failed so late that its manifest stands; after a power failure, maybe not */
     bool spoiled;                 /* the last call failed so that nothing may be added to the last increment */
@@ -79,8 +80,8 @@ int aof_dir_publish(struct aof_dir *d, const struct aof_tail *tail);
 int aof_dir_settle(struct aof_dir *d);
 /* Does the manifest name nothing but an increment without any group? */
 bool aof_dir_is_empty(const struct aof_dir *d);
-/* The name of the next base. */
-bool aof_dir_base_name(const struct aof_dir *d, char name[AOF_NAME_MAX + 1]);
+/* The name of the next base. It stays the next one while history is deleted. */
+bool aof_dir_reserve_base(struct aof_dir *d, char name[AOF_NAME_MAX + 1]);
 /* Deletes the file of that name, unless somebody has replaced the manifest. */
 void aof_dir_drop_base(const struct aof_dir *d);
 /* Deletes the next base and the next increment, with the same exception. An abandoned first base leaves them. */

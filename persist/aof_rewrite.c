@@ -313,7 +313,7 @@ begin(struct aof *a)
      * may claim to contain (put_ticket in snapshot.c). */
     if (a->phase == AOF_NEEDS_BASE && !snapshot_runs(a->p->snapshot))
         atomic_fetch_add(&a->p->engine.region->header->ticket, 1);
-    if (!aof_dir_base_name(&a->dir, name) || !snapshot_begin(a->p->snapshot, &order))
+    if (!aof_dir_reserve_base(&a->dir, name) || !snapshot_begin(a->p->snapshot, &order))
         return; /* another snapshot runs: later */
     a->base_runs = true;
     a->base_may_begin = false;

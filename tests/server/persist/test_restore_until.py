@@ -266,6 +266,26 @@ def replaced_logs_make_room():
         harness.wait_for("writes are served", lambda: one.command("SET", "k", 2) == "OK")
 
 
+def pruning_does_not_renumber_a_running_base():
+    """The replaced logs have the highest numbers, and go while the next base is written."""
+    with server(*ON) as one:
+        for _ in range(3):
+            start_with(one)
+        one.command("FLUSHALL")
+        one.command("MSET", *(word for key in range(100) for word in (key, "v")))
+        rewrite(one)
+        assert replaced(one)
+        one.command("CONFIG", "SET", "rdb-key-save-delay", 50000)
+        one.command("BGREWRITEAOF")
+        harness.wait_for("it runs", lambda: one.info()["aof_rewrite_in_progress"] == "1")
+        one.command("CONFIG", "SET", "aof-keep-max-size", 0)
+        wait_until_only(one, [])
+        harness.wait_for("its end", lambda: one.info()["aof_rewrite_in_progress"] == "0")
+        with open(one.dir + "/appendonlydir/appendonly.aof.manifest", encoding="ascii") as f:
+            named = re.findall(r"file (\S+) seq \d+ type b", f.read())
+        assert named == list(map(os.path.basename, glob.glob(one.dir + "/appendonlydir/*.base.*")))
+
+
 def lose_the_machine(one):
     one.kill_everything()
     os.unlink(one.region)
@@ -340,6 +360,7 @@ def main():
         renamed_commands_are_not_skipped,
         replaced_logs_stay_for_their_time,
         replaced_logs_make_room,
+        pruning_does_not_renumber_a_running_base,
         a_restore_that_no_file_has_is_repeated,
         region_and_snapshot_of_one_second_are_both_kept,
         lost_writes_are_told_of,
