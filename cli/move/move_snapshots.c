@@ -57,10 +57,11 @@ is_wanted(struct pass *p, const struct item *item)
     if (item->kind != ITEM_KEY)
         return !reserved_is(item_reserved(item), RESERVED_HIDDEN);
     p->all->keys[p->shard]++;
-    if (!move_slots_is_by_value(&f->slots, p->shard, keyslot_of(item->key.data, item->key.len)))
-        return true;
-    key_set_add(&f->unread, item->db, item->key);
-    return false;
+    const unsigned slot = keyslot_of(item->key.data, item->key.len);
+    if (move_slots_is_by_value(&f->slots, p->shard, slot))
+        key_set_add(&f->unread, item->db, item->key);
+    /* The target serves before the unread keys are read, and the source may be lost by then. */
+    return p->shard == f->slots.owner[slot];
 }
 
 static void

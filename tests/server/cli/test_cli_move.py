@@ -330,6 +330,24 @@ def a_busy_slot_is_followed_by_commands_again():
         moving.expect_equal(old, new)
 
 
+def a_stray_key_keeps_no_key_out_of_the_copy():
+    """The source may be lost right after the copy. Here it refuses to give single values."""
+    with moving.redis_cluster("redis-server", 3) as old, moving.single() as new:
+        slot = cluster.slot_of("n")
+        owner = moving.owner_of(old, slot)
+        assert owner.command("SET", "n", "own") == "OK"
+        for other in (n for n in old.servers if n is not owner):
+            with other.connect() as c:
+                assert c.pipeline([
+                    ("CLUSTER", "SETSLOT", slot, "IMPORTING", owner.command("CLUSTER", "MYID")),
+                    ("ASKING",), ("SET", "n", "stray"), ("ASKING",), ("SET", "{n}2", "stray"),
+                    ("CLUSTER", "SETSLOT", slot, "STABLE"),
+                ]) == 6 * ["OK"]
+        assert owner.command("ACL", "SETUSER", "default", "-dump") == "OK"
+        moving.run(old, new, status=1, says="copied ")
+        assert new.servers[0].command("MGET", "n", "{n}2") == [b"own", None]
+
+
 def know_each_other(nodes):
     ids = [n.command("CLUSTER", "MYID") for n in nodes]
     views = [n.command("CLUSTER", "NODES") for n in nodes]
@@ -419,6 +437,7 @@ def main():
         slots_move_in_kvstash,
         a_rule_outlasts_the_move_of_its_slot,
         a_series_without_rules_moves_without_a_copy,
+        a_stray_key_keeps_no_key_out_of_the_copy,
         a_shard_comes_and_goes,
         tls_and_logins,
     ):
