@@ -143,6 +143,7 @@ note_key(void *arg, struct resp_arg key)
         key_set_add(&f->written, command_reach(r->item).db[1], key);
     }
     if (move_slots_is_by_value(&f->slots, r->source, slot)) {
+        move_slots_note_change(&f->slots, r->source, slot);
         key_set_add(&f->unread, r->item->db, key);
         r->by_value++;
     }

@@ -80,6 +80,7 @@ void
 move_slots_end_survey(struct move_slots *m)
 {
     m->is_at_rest = true;
+    m->has_stray_change = false;
     for (unsigned slot = 0; slot < SLOT_SET_SLOTS; slot++) {
         m->is_at_rest &= is_at_rest(m, slot);
         if (!is_at_rest(m, slot) || m->claimer[slot] != m->owner[slot]) {
@@ -100,6 +101,15 @@ move_slots_is_by_value(struct move_slots *m, unsigned shard, unsigned slot)
 }
 
 void
+move_slots_note_change(struct move_slots *m, unsigned shard, unsigned slot)
+{
+    if (shard == m->claimer[slot])
+        return;
+    slot_set_add(&m->moved, slot);
+    m->has_stray_change = true;
+}
+
+void
 move_slots_settle(struct move_slots *m)
 {
     for (int next = -1; (next = slot_set_next(&m->by_value, next)) >= 0;) {
@@ -115,7 +125,7 @@ move_slots_settle(struct move_slots *m)
 bool
 move_slots_await_settling(const struct move_slots *m)
 {
-    return m->is_at_rest && slot_set_next(&m->moved, -1) >= 0;
+    return m->is_at_rest && !m->has_stray_change && slot_set_next(&m->moved, -1) >= 0;
 }
 
 unsigned

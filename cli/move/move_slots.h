@@ -30,13 +30,15 @@
 struct move_slots {
     uint16_t owner[SLOT_SET_SLOTS];
     struct slot_set by_value;
-    struct slot_set moved; /* by_value because of a survey, not only of a stray key */
-    struct slot_set busy;  /* by_value, and with keys that were met or unread in this round */
+    struct slot_set
+        moved;            /* by_value, and not only for stray keys that a new copy would have too */
+    struct slot_set busy; /* by_value, and with keys that were met or unread in this round */
     /* ---- of the last survey ---- */
     uint16_t claimer[SLOT_SET_SLOTS];  /* the only shard that claims the slot, or MOVE_NOBODY */
     uint16_t importer[SLOT_SET_SLOTS]; /* that takes it key by key, or MOVE_NOBODY */
     struct slot_survey survey;
-    bool is_at_rest; /* no slot moves */
+    bool is_at_rest;       /* no slot moves */
+    bool has_stray_change; /* since then */
     unsigned shards;
     char id[MOVE_SHARDS_MAX][MOVE_ID_DIGITS + 1]; /* of each shard's primary in the cluster */
 };
@@ -48,8 +50,11 @@ bool move_slots_survey(struct move_slots *m, unsigned shard, const char *nodes);
 void move_slots_end_survey(struct move_slots *m);
 /* This shard has a key of the slot. True: the caller must read that key's value. */
 bool move_slots_is_by_value(struct move_slots *m, unsigned shard, unsigned slot);
+/* This shard's stream has changed a key of a slot that goes by value. If the shard does not claim the
+ * slot, it imports it at once, which no survey shows, or deletes what a move has left. */
+void move_slots_note_change(struct move_slots *m, unsigned shard, unsigned slot);
 void move_slots_settle(struct move_slots *m);
-/* Is every slot at rest, but one that has moved has not settled? */
+/* Are all slots and stray keys at rest, but a slot that has moved has not settled? */
 bool move_slots_await_settling(const struct move_slots *m);
 
 /* Numbers the owners in the order of their first slots, as primaries.h does: shard[n] is the n-th.

@@ -270,6 +270,14 @@ Test(move, the_old_shards_deletion_never_counts)
     move_slots_settle(&slots);
     cr_assert(!move_slots_is_by_value(&slots, 1, 0) && move_slots_is_by_value(&slots, 0, 0));
     cr_assert(!move_slots_await_settling(&slots), "a new copy would have that stray key again");
+    move_slots_note_change(&slots, 1, 0);
+    cr_assert(!move_slots_await_settling(&slots), "the owner's writes leave it there");
+    move_slots_note_change(&slots, 0, 0);
+    cr_assert(!move_slots_await_settling(&slots), "more stray keys may come or go");
+    survey("1-16383", "0");
+    cr_assert(move_slots_await_settling(&slots), "a new copy would not have them");
+    move_slots_settle(&slots);
+    cr_assert(!move_slots_await_settling(&slots));
     survey("1-16383 [1->-" NEW_ID "]", "0");
     survey("1-16383", "0");
     cr_assert(move_slots_await_settling(&slots), "a cancelled move counts too");
