@@ -109,28 +109,30 @@ aof_begin_task(struct aof *a, enum aof_phase phase, int (*work)(struct aof *a), 
     start_task(&a->task);
 }
 
-void
-aof_publish_place(struct aof *a)
+static void
+publish_end_of(struct persist_sh *s, const struct aof_tail *tail)
 {
-    struct persist_sh *s = a->p->shared;
     uint64_t n = atomic_load(&s->place_now) + 1;
-    atomic_store_explicit(&s->filed_ticket, a->tail.filed, memory_order_relaxed);
-    s->place[n % 2] = (struct persist_place_sh){.increment = (uint64_t)a->tail.sequence, .offset = a->tail.offset, .ticket = a->tail.last};
+    atomic_store_explicit(&s->filed_ticket, tail->filed, memory_order_relaxed);
+    s->place[n % 2] = (struct persist_place_sh){.increment = (uint64_t)tail->sequence, .offset = tail->offset, .ticket = tail->last};
     SHM_POINT();
     atomic_store_explicit(&s->place_now, n, memory_order_release);
     SHM_POINT();
 }
 
 void
+aof_publish_place(struct aof *a)
+{
+    publish_end_of(a->p->shared, &a->tail);
+}
+
+void
 aof_publish_nothing(struct aof *a)
 {
-    struct aof_tail kept = a->tail;
     atomic_store(&a->p->shared->start, PERSIST_START_BASE);
     atomic_store(&a->p->shared->synced, 0);
     /* by this ticket a start knows the file that is left behind */
-    a->tail = (struct aof_tail){.fd = -1, .filed = atomic_load(&a->p->shared->filed_ticket)};
-    aof_publish_place(a);
-    a->tail = kept;
+    publish_end_of(a->p->shared, &(struct aof_tail){.filed = atomic_load(&a->p->shared->filed_ticket)});
 }
 
 void
