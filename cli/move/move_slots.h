@@ -31,7 +31,7 @@ struct move_slots {
     uint16_t owner[SLOT_SET_SLOTS];
     struct slot_set by_value;
     struct slot_set
-        moved;            /* by_value, and not only for stray keys that a new copy would have too */
+        moved;            /* by_value, and not only for stray keys of a snapshot */
     struct slot_set busy; /* by_value, and with keys that were met or unread in this round */
     /* ---- of the last survey ---- */
     uint16_t claimer[SLOT_SET_SLOTS];  /* the only shard that claims the slot, or MOVE_NOBODY */
