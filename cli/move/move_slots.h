@@ -30,9 +30,8 @@
 struct move_slots {
     uint16_t owner[SLOT_SET_SLOTS];
     struct slot_set by_value;
-    struct slot_set
-        moved;            /* by_value, and not only for stray keys of a snapshot */
-    struct slot_set busy; /* by_value, and with keys that were met or unread in this round */
+    struct slot_set moved; /* by_value, and not only for stray keys of a snapshot */
+    struct slot_set busy;  /* by_value, and with keys that were met or unread in this round */
     /* ---- of the last survey ---- */
     uint16_t claimer[SLOT_SET_SLOTS];  /* the only shard that claims the slot, or MOVE_NOBODY */
     uint16_t importer[SLOT_SET_SLOTS]; /* that takes it key by key, or MOVE_NOBODY */
