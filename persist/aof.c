@@ -127,7 +127,7 @@ aof_publish_place(struct aof *a)
 }
 
 void
-aof_publish_nothing(struct aof *a)
+aof_publish_nothing(const struct aof *a)
 {
     atomic_store(&a->p->shared->start, PERSIST_START_BASE);
     atomic_store(&a->p->shared->synced, 0);

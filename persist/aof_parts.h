@@ -150,8 +150,8 @@ int aof_work_check(struct aof *a);
 int aof_work_sync(struct aof *a, const char *what);
 /* On the thread: an increment with this first ticket, named, is in a->fresh. */
 int aof_work_increment(struct aof *a, uint64_t first_ticket);
-/* There is no file that goes on: who takes over begins with a base. */
-void aof_publish_nothing(struct aof *a);
+/* There is no file that goes on: who takes over begins with a base. The file thread may run meanwhile. */
+void aof_publish_nothing(const struct aof *a);
 void aof_begin_task(struct aof *a, enum aof_phase phase, int (*work)(struct aof *a), void (*then)(struct aof *a, int error));
 /* The place in the region is where the tail ends. */
 void aof_publish_place(struct aof *a);
