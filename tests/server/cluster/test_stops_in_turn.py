@@ -15,8 +15,14 @@ import harness  # noqa: E402
 KEYS = ["key%d" % i for i in range(30)]
 
 
-def new_node():
-    return cluster.Node("--appendonly", "yes", "--shutdown-timeout", 25)
+def new_node(*options):
+    return cluster.Node("--appendonly", "yes", "--shutdown-timeout", 25, *options)
+
+
+def node_with_default_timeout():
+    """The tests' short lease can end while etcd's leader stops. Its primary is then elected again,
+    without its stopped replica."""
+    return new_node("--cluster-node-timeout", 15000)
 
 
 def shards_of(nodes):
@@ -48,7 +54,7 @@ def await_idle(primary):
 
 
 def it_starts_without_the_last_node(order):
-    with cluster.Cluster(6, 1, new_node) as whole:
+    with cluster.Cluster(6, 1, node_with_default_timeout) as whole:
         whole.wait_for_leases()
         shards = shards_of(whole.nodes)
         cluster_nodes.wait_for_heirs(*(replica for _, replica in shards))
