@@ -21,7 +21,8 @@ import cluster_listed  # noqa: E402
 import harness  # noqa: E402
 import slot_writers  # noqa: E402
 import successor  # noqa: E402
-from cluster_nodes import follow, forget, process_of, started, three_vote  # noqa: E402
+from cluster_nodes import (  # noqa: E402
+    follow, forget, process_of, started, three_vote, wait_for_heirs)
 from managed import state  # noqa: E402
 
 OPTION = ["--write-quorum", "in-sync"]
@@ -331,6 +332,7 @@ def force_goes_to_an_unlisted_replica_with_newer_data(has_files):
         assert standby.command("CONFIG", "SET", "cluster-replica-no-failover", "yes") == "OK"
         follow(replica, primary)
         follow(standby, primary)
+        wait_for_heirs(standby)
         in_sync([primary, replica])
         write(primary, "saved")
         assert not has_files or primary.command("SAVE") == "OK"
