@@ -236,8 +236,8 @@ prepare_chained(struct shm_tx *tx, uint64_t header, uint64_t padded)
     return NOTE_FAILED;
 }
 
-/* One undo record of at most NOTE_MAX bytes. */
-static inline bool
+/* One undo record of at most NOTE_MAX bytes. Inlined, so that the copy of a word is one store. */
+static inline __attribute__((always_inline)) bool
 note_piece(struct shm_tx *tx, char *p, size_t n)
 {
     uint64_t padded = (n + 7) / 8 * 8, header = shm_undo_header(shm_off_of(tx->region, p), n);
