@@ -110,13 +110,15 @@ def for_manual(rows: list[Row]) -> list[str]:
     rows = sorted(rows, key=lambda row: row.ratio.median, reverse=True)
     even = [row for row in rows if row.is_even]
     uneven = [row for row in rows if not row.is_even]
-    means = ("both log and wait alike", even), ("only kv-stash logs, or waits for replicas", uneven)
+    means = (("with the same log and waits", even),
+             ("only kv-stash logs, or waits for replicas", uneven))
     listed = [line(row.name, *map(row.promise, PROMISES), row.marked_ratio, row.pair("p99_us"))
               for row in rows if row.ratio.median > LISTED_ABOVE]
     return [*head("what", "the better peer", "ratio"),
             *(line(f"{manual.DEPLOYED}: {what}", "that of each row", mean(those))
               for what, those in means if those),
-            *(line(f"{manual.WORST_DEPLOYED}: {row.name}, both alike", row.peer, row.ratio)
+            *(line(f"{manual.WORST_DEPLOYED}: {row.name}, with the same log and waits",
+                   row.peer, row.ratio)
               for row in even[:1]),
             "", f"Of {len(rows)} rows, {sum(row.ratio.wins for row in rows)} win, "
                 f"{sum(row.ratio.loses for row in rows)} lose, and {len(listed)} are above "
