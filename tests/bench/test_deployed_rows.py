@@ -65,7 +65,7 @@ def a_row_shows_its_promises_and_its_stability():
 def headlines_compare_like_with_like():
     even = Row("a", "us", {OURS: [Sample(2, 0, 0)] * 5, "peer": [Sample(1, 0, 0)] * 5})
     alike, unlike, worst = deployed_table.for_manual([even, row_of("b", [8] * 5)])[2:5]
-    assert "alike" in alike and "| 2.00 " in alike and "| 2.00 " in worst
+    assert "the same log" in alike and "| 2.00 " in alike and "| 2.00 " in worst
     assert "only kv-stash" in unlike and "| 8.00 " in unlike
 
 
