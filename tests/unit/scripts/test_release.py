@@ -48,6 +48,7 @@ STEPS = {
     "scripts/compare": "",
 }
 ALL = [os.path.basename(path) for path in STEPS]
+ALL.insert(ALL.index("soak"), "peers")
 ALL.insert(ALL.index("torture"), "peers")
 ALL[-1:-1] = "storm", "peers"
 
@@ -152,9 +153,10 @@ def stops_at_each_failure_and_goes_on(r):
 
 def counts_no_step_of_another_commit(r):
     r.release("--try", "soak")
-    assert r.ran() == ["soak"]
+    assert r.ran() == ["peers", "soak"]
     r.release("--try")
-    assert r.ran() == [name for name in ALL if name != "soak"] and not r.git("tag")
+    soak = ALL.index("soak")
+    assert r.ran() == ALL[:soak - 1] + ALL[soak + 1:] and not r.git("tag")
     r.commit()
     r.release()
     assert r.ran() == ALL
@@ -196,7 +198,7 @@ def shows_progress_and_goes_on_after_an_interruption(r):
     assert not list(r.top.glob("build-release/*/*.failed"))
     r.write("../soak.sh", "")
     r.release()
-    assert r.ran() == ALL[ALL.index("soak"):]
+    assert r.ran() == ALL[ALL.index("soak") - 1:]
 
 
 def main():
