@@ -40,6 +40,8 @@ def the_empty_first_snapshot_is_no_copy(sentinel, primary, replica):
     replica.kill()
     replica.forget()
     replica.start()
+    harness.wait_for("its load", lambda: state(replica)["loading"] == "0")
+    assert state(replica)["data"] == "0"  # an in-sync list alone would cause the wait too
     question = "SENTINEL", "CKQUORUM", NAME
     harness.wait_for("the wait", lambda: "FORCE" in repr(sentinel.command(*question)))
     primary.start()
@@ -100,7 +102,8 @@ def a_barred_primary_is_named(sentinel, primary, replica):
 
 def main():
     with contextlib.ExitStack() as stack:
-        primary, replica = Member("kvstash", "appendonly yes"), Member("kvstash", "save 3600 1")
+        primary = Member("kvstash", "appendonly yes")
+        replica = Member("kvstash", "save 3600 1", "appendonly no")  # a log would be a copy
         for member in primary, replica:
             stack.callback(member.end)
         primary.start()
