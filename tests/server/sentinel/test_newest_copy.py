@@ -41,7 +41,8 @@ def the_empty_first_snapshot_is_no_copy(sentinel, primary, replica):
     replica.forget()
     replica.start()
     harness.wait_for("its load", lambda: state(replica)["loading"] == "0")
-    assert state(replica)["data"] == "0"  # an in-sync list alone would cause the wait too
+    facts = state(replica)  # an in-sync list alone would cause the wait too
+    assert facts["data"] == facts["offset"] == "0", facts
     question = "SENTINEL", "CKQUORUM", NAME
     harness.wait_for("the wait", lambda: "FORCE" in repr(sentinel.command(*question)))
     primary.start()
