@@ -35,6 +35,8 @@ def fail(shape, column, primary, replicas):
     elif column == "network":
         primary.execute("iptables", "-A", "INPUT", "-i", "eth0", "-j", "DROP")
     elif column == "replica":
+        has_etcd = not (primary.is_redis or isinstance(shape, Replicated))
+        assert sum(map(Node.leads_etcd, shape.nodes)) == has_etcd, "who leads etcd is not known"
         min(replicas, key=Node.leads_etcd).power_off()  # an election in etcd takes longer
     else:
         for node in shape.nodes:  # so that none sees another one fail

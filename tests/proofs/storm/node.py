@@ -1,6 +1,7 @@
 """node.py - a host with a server, a sentinel or both, of kv-stash or of Redis."""
 import contextlib
 import glob
+import json
 import os
 import pathlib
 import re
@@ -8,6 +9,7 @@ import signal
 import socket
 import struct
 
+import cluster_etcd
 import harness
 import promises
 from host import Host
@@ -142,9 +144,14 @@ class Node(Host):
         return self.ask("PING") == "PONG" if self.is_redis else " 200 " in self.readiness()[:16]
 
     def leads_etcd(self):
-        logs = glob.glob(self.disk.path + "/*/*/etcd.log")
-        text = "".join(pathlib.Path(path).read_text(errors="replace") for path in logs)
-        return re.findall(r"became (\w+) at term", text)[-1:] == ["leader"]
+        """Asks its own member, if it runs one. The other sockets in that folder are relays."""
+        for file in pathlib.Path(self.disk.path).glob("*/*/engine.json"):
+            own = file.with_name(json.loads(file.read_text())["name"] + ":2")
+            with contextlib.suppress(FileNotFoundError, ConnectionRefusedError), contextlib.closing(
+                    cluster_etcd.Local(str(own), REPLY_S)) as c:
+                status = cluster_etcd.post(c, "/v3/maintenance/status", {})
+                return status.get("leader") == status["header"]["member_id"]
+        return False
 
     def kept_files(self):
         """{path: bytes} of the data that the server has set aside for its operator."""
