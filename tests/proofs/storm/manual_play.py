@@ -37,7 +37,9 @@ def fail(shape, column, primary, replicas):
     elif column == "replica":
         has_etcd = not (primary.is_redis or isinstance(shape, Replicated))
         assert sum(map(Node.leads_etcd, shape.nodes)) == has_etcd, "who leads etcd is not known"
-        min(replicas, key=Node.leads_etcd).power_off()  # an election in etcd takes longer
+        victim = min(replicas, key=Node.leads_etcd)
+        assert not victim.leads_etcd(), "the only replica leads etcd, whose election takes longer"
+        victim.power_off()
     else:
         for node in shape.nodes:  # so that none sees another one fail
             node.freeze()
